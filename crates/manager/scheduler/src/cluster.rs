@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use cib::FeatureSet;
+use cib::presence::MembershipAttr;
 use ecow::EcoString;
 use hashbrown::HashMap;
 use xml::Element;
@@ -592,6 +593,22 @@ impl Cluster {
 
     pub fn find_resource(&self, id: &str) -> Option<RscIx> {
         self.by_id.get(id).copied()
+    }
+
+    /// Whether a controller runs actions on the node. Unlike `online`, this excludes a member
+    /// without Pacemaker, and a remote node whose connection is recorded on such a member.
+    pub fn is_reachable(&self, node: NodeIx) -> bool {
+        let has_controller = |node: NodeIx| {
+            let n = &self.nodes[node];
+            n.online
+                && n.state.as_deref().is_some_and(|it| MembershipAttr::Controllers.is_member(it))
+        };
+        match self.nodes[node].connection {
+            Some(it) => {
+                self.nodes[node].online && self.current_node(it).is_some_and(has_controller)
+            }
+            None => has_controller(node),
+        }
     }
 
     /// Whether the node could be fenced if necessary. Source: `spec/scheduler-unpack.md` §4.

@@ -65,7 +65,7 @@ impl Decision {
         for step in &mut self.steps {
             let rsc = step.resource.as_ref().and_then(|id| cluster.find_resource(id));
             let cause = rsc.and_then(|rsc| busy.get(held.cause_of(plan, rsc)?));
-            if let Some(Busy { resource, node }) = cause {
+            if let Some(Busy { resource, node, .. }) = cause {
                 let other = step.reason.take().map(|it| it + "; ").unwrap_or_default();
                 step.reason = Some(format!("{other}waits for an action of {resource} on {node}"));
             }

@@ -57,8 +57,15 @@ impl Graph {
         self.root.get(name)
     }
 
+    /// The other actions are also removed from the inputs of those that stay.
     pub(crate) fn retain(&mut self, keep: impl Fn(ActIx) -> bool) {
         self.synapses.retain(|synapse| keep(synapse.action));
+        let all = std::mem::take(&mut self.inputs);
+        for synapse in &mut self.synapses {
+            let start = self.inputs.len();
+            self.inputs.extend(all[synapse.inputs.clone()].iter().filter(|it| keep(**it)));
+            synapse.inputs = start..self.inputs.len();
+        }
     }
 
     pub(crate) fn steps(&self) -> impl Iterator<Item = Step<'_>> {

@@ -10,6 +10,8 @@
 //!
 //! So two services that need the same storage are independent while the plan leaves the storage
 //! alone.
+//!
+//! The fencing of a node is held while a resource stops there, unless the node is lost.
 
 mod needs;
 #[cfg(test)]
@@ -32,6 +34,15 @@ use needs::Needs;
 pub struct Busy<'a> {
     pub resource: &'a str,
     pub node: &'a str,
+    /// Whether it [is a step of a stop](is_stopping) on this node.
+    pub stops: bool,
+}
+
+/// Whether fencing waits for an action with this task. A power cut during a stop or a demotion
+/// forces a crash recovery. During a migration, it erases the only record that the target may have
+/// the resource.
+pub fn is_stopping(task: &str) -> bool {
+    matches!(task, "stop" | "demote" | "migrate_to")
 }
 
 /// An operation that the CIB has as pending on an online node.
@@ -49,8 +60,9 @@ impl<'a> Pending<'a> {
         cluster.rscs.ids().filter_map(|rsc| {
             let r = &cluster.rscs[rsc];
             let node = r.pending_node.filter(|it| cluster.nodes[*it].online)?;
-            let busy = Busy { resource: base_id(&r.id), node: &cluster.nodes[node].name };
-            Some(Pending { busy, task: r.pending_action.as_deref()?, node, rsc })
+            let (resource, task) = (base_id(&r.id), r.pending_action.as_deref()?);
+            let busy = Busy { resource, node: &cluster.nodes[node].name, stops: is_stopping(task) };
+            Some(Pending { busy, task, node, rsc })
         })
     }
 
@@ -132,8 +144,13 @@ impl Links {
         };
         for step in plan.graph.steps() {
             let (action, part) = (&plan.actions[step.action], part_of(plan, step.action));
+            // With `concurrent-fencing=false`, a lost node goes ahead of a member that has to wait.
+            let is_urgent = fenced_node(action).is_some_and(|it| !cluster.is_reachable(it));
             for input in step.inputs {
-                links.add(part_of(plan, *input), part);
+                let first = fenced_node(&plan.actions[*input]);
+                if !(is_urgent && first.is_some_and(|it| cluster.is_reachable(it))) {
+                    links.add(part_of(plan, *input), part);
+                }
             }
             if let Some(node) = fenced_node(action) {
                 links.add_fencing(cluster, part, node);
@@ -184,7 +201,11 @@ impl Links {
         let services: HashMap<&str, Part> =
             configured.map(|it| (base_id(&cluster.rscs[it].id), service(cluster, it))).collect();
         let (mut parts, mut nodes, mut removed) = (VecDeque::new(), HashMap::new(), None);
+        let mut stopping = HashMap::new();
         for (cause, action) in busy.iter().enumerate() {
+            if let Some(node) = cluster.node_by_name(action.node).filter(|_| action.stops) {
+                stopping.extend(needed_by_actions(cluster, node).map(|it| (it, cause)));
+            }
             match services.get(base_id(action.resource)).zip(cluster.node_by_name(action.node)) {
                 Some((part, node)) => {
                     self.add_place(cluster, *part, node);
@@ -197,7 +218,7 @@ impl Links {
         for ix in plan.graph.steps().map(|step| step.action) {
             let action = &plan.actions[ix];
             let cause = match (action.task.as_str(), action.node) {
-                _ if fenced_node(action).is_some() => None,
+                (_, Some(node)) if fenced_node(action).is_some() => stopping.get(&node).copied(),
                 // The constraints of a removed resource are unknown.
                 _ if removed.is_some() => removed,
                 // Unfencing restarts the resources of its node.
@@ -226,6 +247,16 @@ impl Links {
         parts.extend(self.holds.remove(&part).unwrap_or_default());
         parts
     }
+}
+
+/// The nodes whose fencing would interrupt an action on `node`. There are none if it is lost.
+fn needed_by_actions(cluster: &Cluster, node: NodeIx) -> impl Iterator<Item = NodeIx> {
+    let carriers = cluster.nodes[node].connection.into_iter().chain(cluster.guest_launcher(node));
+    let hosts = carriers.filter_map(|it| cluster.current_node(it));
+    [node]
+        .into_iter()
+        .chain(hosts)
+        .filter(move |it| cluster.is_reachable(node) && cluster.is_reachable(*it))
 }
 
 fn service(cluster: &Cluster, rsc: RscIx) -> Part {

@@ -33,12 +33,14 @@ const BUSY: &str = "quorate-busy";
 /// Set in a reply whose graph has only the actions that are independent of the busy ones.
 pub(crate) const PARTIAL: &str = "quorate-partial";
 
-pub(crate) fn add_busy(request: &mut Element, Busy { resource, node }: Busy<'_>) {
-    request.push(Element::new(BUSY).with("resource", resource).with("node", node));
+pub(crate) fn add_busy(request: &mut Element, Busy { resource, node, stops }: Busy<'_>) {
+    let busy = Element::new(BUSY).with("resource", resource).with("node", node);
+    request.push(if stops { busy.with("stops", "1") } else { busy });
 }
 
 fn read_busy(xml: &Element) -> Busy<'_> {
-    Busy { resource: xml.get("resource").unwrap_or(""), node: xml.get("node").unwrap_or("") }
+    let text = |name| xml.get(name).unwrap_or("");
+    Busy { resource: text("resource"), node: text("node"), stops: xml.has("stops") }
 }
 
 /// A series of numbered files in which scheduler inputs are saved.

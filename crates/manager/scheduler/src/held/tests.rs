@@ -9,7 +9,7 @@ use super::*;
 use crate::whatif::{Events, SettleOptions, apply, settle};
 use crate::{Input, PlanOptions, schedule, status};
 
-const SLOW: Busy<'_> = Busy { resource: "slow", node: "n1" };
+const SLOW: Busy<'_> = Busy { resource: "slow", node: "n1", stops: false };
 const RECOVERY: [&str; 2] = ["start it", "stop it"];
 const IGNORED: [&str; 3] = ["monitor", "cancel", "clear_failcount"];
 const NOTHING: [&str; 0] = [];
@@ -185,6 +185,52 @@ fn fencing_waits_only_if_a_notification_would_be_lost() {
     let with = |option| loss_of_n2(&(clone("slow", option) + &primitives("it")), "", SLOW);
     assert_eq!(with("interleave"), ["start it", "stonith n2"]);
     assert_eq!(with("notify"), NOTHING);
+}
+
+/// Changes the state of a node.
+fn set_state(cib: &mut Arc<Element>, id: &str, change: impl Fn(&mut Element)) {
+    let status = Arc::make_mut(cib).child_or_new("status");
+    change(status.child_with_id_mut("node_state", id).unwrap());
+}
+
+fn request_fencing(state: &mut Element) {
+    let request = xml::parse(&pair("instance_attributes", "t", "terminate", "1")).unwrap();
+    state.child_or_new("transient_attributes").push(request);
+}
+
+#[test]
+fn fencing_waits_for_a_stop_on_its_target_unless_that_is_lost() {
+    let guest = primitive("it", &pair("meta_attributes", "it", "remote-node", "guest"));
+    for (node, stops, crmd, waits) in [
+        ("n2", true, "online", true),
+        ("guest", true, "online", true),
+        ("n2", false, "online", false),
+        ("n1", true, "online", false),
+        ("n2", true, "offline", false),
+        ("guest", true, "offline", false),
+    ] {
+        let resources = if node == "guest" { guest.clone() } else { primitives("it") };
+        let mut cib = running(&(resources + &primitives("slow")), "");
+        set_state(&mut cib, "2", request_fencing);
+        set_state(&mut cib, "2", |it| it.set("crmd", crmd));
+        let free = free(cib, &Events::default(), Busy { node, stops, ..SLOW });
+        assert_eq!(!free.contains(&"stonith n2".to_owned()), waits, "{node} {stops} {crmd}");
+    }
+}
+
+#[test]
+fn a_lost_node_is_fenced_while_the_fencing_of_a_member_waits() {
+    for is_concurrent in ["true", "false"] {
+        let mut cib = running(&primitives("slow it"), "");
+        let option = pair("cluster_property_set", "c", "concurrent-fencing", is_concurrent);
+        let configuration = Arc::make_mut(&mut cib).child_or_new("configuration");
+        configuration.child_or_new("crm_config").push(xml::parse(&option).unwrap());
+        set_state(&mut cib, "1", request_fencing);
+        let events = Events { node_fail: vec!["n2".into()], ..Events::default() };
+        let mut free = free(cib, &events, Busy { stops: true, ..SLOW });
+        free.retain(|it| it != "start power");
+        assert_eq!(free, ["stonith n2"], "{is_concurrent}");
+    }
 }
 
 #[test]

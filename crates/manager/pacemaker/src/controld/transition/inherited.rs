@@ -21,9 +21,9 @@ enum Wait {
     Over,
 }
 
-/// By resource and node.
+/// By the fields of [`Busy`].
 #[derive(Debug, Default)]
-pub(super) struct Inherited(BTreeMap<(String, String), Wait>);
+pub(super) struct Inherited(BTreeMap<(String, String, bool), Wait>);
 
 impl Inherited {
     /// `own` are the resources with a running action of this DC, without instance numbers.
@@ -45,9 +45,11 @@ impl Inherited {
             it.task != "monitor"
                 && !own.contains(it.busy.resource)
                 && !state.is_remote_kind(it.node)
+                && state.is_reachable(it.node)
         };
         for pending in Pending::all(&state).filter(is_awaited) {
-            let key = (pending.busy.resource.to_owned(), pending.busy.node.to_owned());
+            let Busy { resource, node, stops } = pending.busy;
+            let key = (resource.to_owned(), node.to_owned(), stops);
             let timeout = Duration::from_millis(pending.timeout_ms(&state).unwrap_or(0).into());
             let wait = before.get(&key).copied().unwrap_or(Wait::Until(now.mono + timeout));
             self.0.insert(key, wait);
@@ -56,7 +58,7 @@ impl Inherited {
 
     pub fn busy(&self) -> impl Iterator<Item = Busy<'_>> {
         let awaited = self.0.iter().filter(|(_, wait)| **wait != Wait::Over);
-        awaited.map(|((resource, node), _)| Busy { resource, node })
+        awaited.map(|((resource, node, stops), _)| Busy { resource, node, stops: *stops })
     }
 
     pub fn next_deadline(&self) -> Option<Time> {
@@ -89,6 +91,14 @@ mod tests {
             <lrm_rsc_op id='db_last_0' operation='stop' call-id='-1' rc-code='193' op-status='-1'
               interval='0' transition-key='1:1:0:x'/>
           </lrm_resource></lrm_resources></lrm></node_state></status></cib>";
+
+    #[test]
+    fn a_record_of_a_member_without_a_controller_is_not_awaited() {
+        let cib = xml::parse(&CIB.replace("crmd='online'", "crmd='offline'")).unwrap();
+        let mut inherited = Inherited::default();
+        inherited.read(Now::default(), &cib, &BTreeSet::new());
+        assert_eq!(inherited.busy().count(), 0);
+    }
 
     #[test]
     fn a_pending_record_is_awaited_once_and_only_for_its_timeout() {

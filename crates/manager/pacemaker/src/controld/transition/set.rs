@@ -15,7 +15,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use base::{Now, Time};
-use scheduler::held::Busy;
+use scheduler::held::{Busy, is_stopping};
 use scheduler::text::base_id;
 use xml::Element;
 
@@ -194,8 +194,9 @@ impl Transitions {
             let Some(resource) = action.resource() else { continue };
             let ends = ["CRM_meta_migrate_source", "CRM_meta_migrate_target"];
             let ends = ends.into_iter().filter_map(|name| action.meta(name));
+            let own = Busy { resource, node: action.on_node(), stops: is_stopping(action.task()) };
             let busy =
-                [action.on_node()].into_iter().chain(ends).map(|node| Busy { resource, node });
+                [own].into_iter().chain(ends.map(|node| Busy { resource, node, stops: false }));
             all.extend(busy.filter(|it| seen.insert(*it)));
         }
         all
