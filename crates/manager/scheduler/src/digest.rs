@@ -218,7 +218,8 @@ impl Scheduler {
         history: Option<&Element>,
         want_secure: bool,
     ) -> Digests {
-        let expired = history.is_some_and(|entry| self.deferred.must_reschedule(node, entry));
+        let expired = interval_ms > 0
+            && history.is_some_and(|entry| self.deferred.must_reschedule(node, entry));
         let old_restart = match history {
             Some(_) if expired => Some(EXPIRED),
             Some(history) => history.get("op-restart-digest"),

@@ -329,7 +329,9 @@ impl Scheduler {
             return false;
         }
         if entry.interval == 0 {
-            if entry.task == Task::Stop && self.cluster.feature_set.is_some() {
+            let has_cancelled_monitors =
+                matches!(entry.task, Task::Stop | Task::Promote | Task::Demote | Task::MigrateTo);
+            if has_cancelled_monitors && self.cluster.feature_set.is_some() {
                 self.deferred.reschedule(entry.node, entry.id());
             }
             return true;

@@ -84,8 +84,8 @@ impl Scheduler {
         if start < stop {
             return;
         }
-        // A stop cancels the recurring operations, even if it then fails.
-        let expired_stop = ops.iter().rposition(|op| {
+        // A stop or a change of role cancels the recurring operations, even if it then fails.
+        let expired_action = ops.iter().rposition(|op| {
             self.deferred.must_reschedule(node, op) && Entry(op).interval_ms() == 0
         });
         for (i, op) in ops.iter().enumerate() {
@@ -94,7 +94,7 @@ impl Scheduler {
             }
             let is_unhandled = i + 1 == ops.len() && self.deferred.must_reschedule(node, op);
             self.check_op(rsc, node, op);
-            if (is_unhandled || Some(i) < expired_stop) && Entry(op).interval_ms() > 0 {
+            if (is_unhandled || Some(i) < expired_action) && Entry(op).interval_ms() > 0 {
                 self.reschedule(rsc, node, op);
             }
         }

@@ -141,3 +141,25 @@ fn a_failed_stop_expires_from_its_end() {
         assert_eq!(graph.contains("a_monitor_10000"), has_expired, "{graph}");
     }
 }
+
+/// The controller cancels a resource's monitors before each of these actions.
+#[test]
+fn an_expired_failure_of_any_action_restarts_the_monitor_and_nothing_else() {
+    let monitor = "id='a_last_failure_0' operation='monitor' operation_key='a_monitor_10000' \
+                   interval='10000'";
+    for task in ["demote", "promote", "migrate_to", "stop"] {
+        let failed = format!(
+            "id='a_last_failure_0' operation='{task}' operation_key='a_{task}_0' interval='0'"
+        );
+        let text = document(11, "").replace(monitor, &failed);
+        // The failed action has the digest of the start.
+        let (before, after) = text.rsplit_once("4811cef7f7f94e3a35a70be7916cb2fd").unwrap();
+        let text = format!("{before}f2317cad3d54cec5d7d7aa7d0bf35cf8{after}");
+        let cib = Arc::new(xml::parse(&text).unwrap());
+        let input = Input { now: NOW, ..Input::default() }.in_cluster(&cib);
+        let options = PlanOptions { input, transition_id: 1, compat_2_1: false };
+        let graph = scheduler::schedule(&cib, options).graph_text();
+        assert!(graph.contains("a_monitor_10000"), "{task}\n{graph}");
+        assert_eq!(graph.matches("<synapse").count(), 1, "{task}\n{graph}");
+    }
+}
