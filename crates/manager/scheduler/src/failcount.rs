@@ -1,7 +1,8 @@
 //! Reads fail counts: the node attributes that record how often and when an operation failed.
 //! Source: `spec/scheduler-history.md` §9.
 
-use cib::history::Entry;
+use cib::history::{Code, Entry, Task};
+use cib::presence::MembershipAttr;
 use xml::Element;
 
 use crate::Cluster;
@@ -69,7 +70,15 @@ impl Cluster {
         entry: Option<&Element>,
     ) -> (i32, i64) {
         let (mut count, mut last) = self.raw_failcount(rsc, node);
-
+        // Starts wait while a remote node's state is unknown. So a node that has failed to connect
+        // must not try again until the others have, or the wait would never end.
+        if last > 0
+            && self.rscs[rsc].is_connection
+            && let Some(remote) = self.node_by_name(&self.rscs[rsc].id)
+            && !self.is_known_down(remote)
+        {
+            last = self.failed_connects(remote).filter(|at| *at <= self.now).fold(last, i64::max);
+        }
         let timeout = ms_to_s(self.rscs[rsc].failure_timeout_ms);
         if timeout > 0
             && last > 0
@@ -87,6 +96,49 @@ impl Cluster {
             }
         }
         (count.min(INFINITY), last)
+    }
+
+    /// The times of the failed starts of a remote node's connection, if they expire in a running
+    /// cluster. The attempts then continue until the host is back.
+    fn failed_connects(&self, remote: NodeIx) -> impl Iterator<Item = i64> {
+        let connection = self.nodes[remote].connection.map(|it| &self.rscs[it]).filter(|it| {
+            self.feature_set.is_some() && it.failure_timeout_ms > 0 && it.launcher.is_none()
+        });
+        let histories = connection.into_iter().flat_map(|connection| {
+            self.histories().values().filter_map(|it| it.get(&connection.id)).flatten()
+        });
+        let entries = histories.flat_map(|it| it.children()).map(Entry);
+        entries.filter(|it| it.is_last_failure() && it.task() == Task::Start).map(|it| {
+            it.changed().unwrap_or(0).saturating_add(it.exec_ms().unwrap_or(0).max(0) / 1000)
+        })
+    }
+
+    /// Whether a remote node without a connection counts as running nothing: it was fenced, or it
+    /// has no active resources and the cluster would not fence it.
+    fn is_known_down(&self, remote: NodeIx) -> bool {
+        let is_stopped = |op: &Element| match Entry(op).task() {
+            _ if !op.id().is_some_and(|id| id.ends_with("_last_0")) => true,
+            Task::Stop => Entry(op).ended_with(Code::Ok),
+            _ => Entry(op).ended_with(Code::NotRunning),
+        };
+        let node = &self.nodes[remote];
+        let Some(state) = node.state.as_deref() else { return !self.options.startup_fencing };
+        let ring = MembershipAttr::Ring;
+        let has_left = state.has(ring.attribute()) && !ring.is_member(state);
+        let mut history = state.descendants().filter(|it| it.name() == "lrm_rsc_op");
+        node.remote_fenced || (has_left || !self.options.fencing) && history.all(is_stopped)
+    }
+
+    /// Whether the plan treats a remote node as offline although it starts its connection. Otherwise
+    /// each start would wait for a probe there, for as long as the host is off.
+    pub(crate) fn is_retried_in_background(&self, remote: NodeIx) -> bool {
+        let node = &self.nodes[remote];
+        let is_connecting = node.connection.is_some_and(|it| self.rscs[it].start_pending);
+        (!node.online || is_connecting)
+            && !node.unclean
+            && node.running.is_empty()
+            && self.failed_connects(remote).next().is_some()
+            && self.is_known_down(remote)
     }
 
     /// Whether an operation of this resource with `on-fail=block` has failed.

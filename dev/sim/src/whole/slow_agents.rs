@@ -4,6 +4,8 @@
 //! The group of `db` and `app` starts after `disk`, and so does `vm`. [`SERVICE`] is independent.
 
 #[cfg(test)]
+mod departure_tests;
+#[cfg(test)]
 mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,6 +17,7 @@ use generate::parts::{element, list, ruled_location};
 use pacemaker::controld::fsm::State;
 use rand::RngExt;
 use rand::rngs::StdRng;
+use scheduler::held::is_stopping;
 use scheduler::summary::Item;
 use scheduler::{Input, PlanOptions};
 
@@ -28,6 +31,7 @@ use super::mix::{SERVICE, millis, pick, seconds};
 use crate::rule::Rule;
 use crate::stack::agents::AgentFault;
 use crate::stack::document::dummy;
+use crate::stack::power::host_of;
 
 const RESOURCES: [&str; 4] = ["disk", "db", "app", "vm"];
 /// The first starts before the second, and stops after it.
@@ -313,10 +317,19 @@ impl SlowAgents {
         let may_forget = Setting::InvalidParameter.is_on(&cib)
             && ring.iter().any(|at| time_of(dc.at) - time_of(*at) > CLOCK_TOLERANCE_S);
         let plan = scheduler::schedule(&cib, PlanOptions { input, ..PlanOptions::default() });
-        let fences = |it: &Item| matches!(it, Item::Node { task, .. } if task.starts_with("Fence"));
+        let targets = Vec::from_iter(plan.changes.iter().filter_map(|it| match it {
+            Item::Node { task, node, .. } if task.starts_with("Fence") => Some(host_of(node)),
+            _ => None,
+        }));
+        let members = || targets.iter().flatten().filter(|at| ring.contains(at));
+        let has_stop = |at: &usize| {
+            cluster.hosts[*at].agent_calls().any(|(_, call)| is_stopping(&call.action))
+        };
+        // A member is fenced after its stops, and the DC after the other members.
+        let awaits_stop = members().count() == targets.len() && members().any(has_stop);
         let recovers = |it: &Item| matches!(it, Item::Rsc(it) if it.rsc == SERVICE && !it.blocked);
-        let what = match plan.changes.iter().any(fences) {
-            true => (!self.may_fencing_fail).then_some("fencing")?,
+        let what = match !targets.is_empty() {
+            true => (!self.may_fencing_fail && !awaits_stop).then_some("fencing")?,
             false => {
                 (plan.changes.iter().any(recovers) && !is_busy && !may_forget).then_some(SERVICE)?
             }

@@ -63,6 +63,10 @@ impl Scheduler {
         let Some(remote) = self.cluster.find_node(Some(&id), Some(&id)) else { return };
         if self.assignments.node(rsc).is_some() && self.cluster.rscs[rsc].next_role != Role::Stopped
         {
+            if self.cluster.is_retried_in_background(remote) {
+                self.cluster.nodes[remote].online = false;
+                return;
+            }
             let is_being_fenced = self.is_being_fenced(remote);
             let node = &mut self.cluster.nodes[remote];
             node.online = true;
