@@ -27,7 +27,7 @@ const REPLY_TIMEOUT: Duration = Duration::from_secs(60);
 pub struct Cleanup<'a> {
     /// `None` selects all resources.
     pub resource: Option<&'a str>,
-    /// `None` selects all nodes.
+    /// `None` selects the fail counts of all nodes, and the history of those that are online.
     pub node: Option<&'a str>,
     /// An operation name and its interval; `None` selects all operations.
     pub operation: Option<(&'a str, &'a str)>,
@@ -35,6 +35,17 @@ pub struct Cleanup<'a> {
     pub failures_only: bool,
     /// Clear only the named resource, not the group or clone that contains it.
     pub force: bool,
+}
+
+impl Cleanup<'_> {
+    /// Whether the history of a selected node may be erased.
+    ///
+    /// No probe can restore the history of an offline node, and it may be the only record that a
+    /// resource still runs there. As in Pacemaker, only a refresh that names the node erases it,
+    /// which also ends a `shutdown-lock`.
+    pub fn may_erase(&self, sched: &scheduler::Cluster, node: NodeIx) -> bool {
+        sched.is_reachable(node) || self.node.is_some() && !self.failures_only
+    }
 }
 
 /// Clears resource history, which makes the cluster probe the resources again.
@@ -413,10 +424,13 @@ fn clear_resource(
         return Ok(());
     }
     clear_fail_counts(cluster, selection, Some(&name), Some(&executor_id))?;
-    if !selection.failures_only || has_failures(cluster, rsc, node) {
+    let may_erase = selection.may_erase(&cluster.view.sched, node);
+    if may_erase && (!selection.failures_only || has_failures(cluster, rsc, node)) {
         requests.ask(cluster, "lrm_delete", rsc, node)?;
     }
-    on_progress(Progress::Cleaned { resource: scheduler_id, node: name });
+    if may_erase || selection.node.is_some() {
+        on_progress(Progress::Cleaned { resource: scheduler_id, node: name });
+    }
     Ok(())
 }
 
@@ -466,7 +480,8 @@ fn clear_all(
         else {
             continue;
         };
-        if node.is_none_or(|node| node == at) && !failed.contains(&(rsc, at)) {
+        let is_selected = node.is_none_or(|node| node == at) && selection.may_erase(sched, at);
+        if is_selected && !failed.contains(&(rsc, at)) {
             failed.push((rsc, at));
         }
     }
@@ -480,6 +495,36 @@ fn clear_all(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// The connection of `far` is recorded on n2, whose Pacemaker was stopped in maintenance.
+    #[test]
+    fn only_a_refresh_that_names_an_offline_node_erases_its_history() {
+        for in_ccm in ["true", "false"] {
+            let cib = xml::parse(&format!(
+                "<cib have-quorum='1'><configuration><nodes><node id='1' uname='n1'/>\
+                 <node id='2' uname='n2'/></nodes><resources>\
+                 <primitive id='far' class='ocf' provider='pacemaker' type='remote'/>\
+                 <primitive id='off' class='ocf' provider='pacemaker' type='remote'/></resources>\
+                 </configuration><status><node_state id='1' uname='n1' in_ccm='true' \
+                 crmd='online' join='member' expected='member'/><node_state id='2' uname='n2' \
+                 in_ccm='{in_ccm}' crmd='offline' join='down' expected='down'><lrm><lrm_resources>\
+                 <lrm_resource id='far' class='ocf' provider='pacemaker' type='remote'>\
+                 <lrm_rsc_op id='far_last_0' operation='start' call-id='1' rc-code='0' \
+                 op-status='0' interval='0' transition-key='1:1:0:x'/></lrm_resource>\
+                 </lrm_resources></lrm></node_state></status></cib>"
+            ));
+            let sched = status::View::new(cib.unwrap(), 1000, None).sched;
+            for name in ["n1", "n2", "far", "off"] {
+                let erases = |node, failures_only| {
+                    let selection = Cleanup { node, failures_only, ..Cleanup::default() };
+                    selection.may_erase(&sched, sched.node_by_name(name).unwrap())
+                };
+                let others = [erases(None, false), erases(None, true), erases(Some(name), true)];
+                assert_eq!(others, [name == "n1"; 3], "{name} {in_ccm}");
+                assert!(erases(Some(name), false));
+            }
+        }
+    }
 
     #[test]
     fn failure_attributes_are_matched_by_name() {

@@ -1,5 +1,6 @@
 //! What the administrator does, and how the CIB shows it.
 
+use ::admin::cleanup::Cleanup;
 use generate::parts::{element, list, pairs};
 use pacemaker_client::cib::Op;
 use status::jobs::Job;
@@ -130,23 +131,21 @@ pub(super) fn terminal(cluster: &mut Cluster) -> Option<usize> {
     (!all.is_empty()).then(|| pick(&mut cluster.random, &all))
 }
 
-/// `crm resource refresh`, which also erases the history of absent nodes.
+/// `crm resource refresh`, without a node.
 pub(super) fn refresh(cluster: &mut Cluster) {
-    // The manual forbids that while a service runs on a node whose Pacemaker was stopped.
-    if cluster
-        .all()
-        .any(|at| cluster.machines[at].condition.is_stopped && cluster.runs(at, SERVICE))
-    {
-        return;
-    }
     let Some(at) = terminal(cluster) else { return };
     cluster.log(format_args!("n{}: the administrator refreshes {SERVICE}", at + 1));
     cluster.with_host(at, |host, env| {
         let Some(cib) = host.document().cloned() else { return };
         let view = status::View::new(cib, env.clocks().unix_seconds, None);
         admin::clear_failures(host, env, SERVICE);
-        for node in (1..=host.hosts).map(|id| format!("n{id}")) {
-            admin::refresh(host, env, SERVICE, &node, view.has_joined(&node));
+        let all = view
+            .sched
+            .node_order
+            .iter()
+            .filter(|it| Cleanup::default().may_erase(&view.sched, **it));
+        for node in all.map(|it| &view.sched.nodes[*it]).filter(|it| it.connection.is_none()) {
+            admin::refresh(host, env, SERVICE, &node.name, node.online);
         }
     });
 }

@@ -51,6 +51,8 @@ pub(super) enum Fault {
     /// The end of a setting that another command has preceded.
     Unset(Setting),
     PacemakerStopped(usize),
+    /// An orderly stop. It does nothing while Pacemaker runs on the node.
+    EngineStopped(usize),
     Refresh,
     Fence(usize),
     /// A change that affects no resource.
@@ -203,7 +205,7 @@ pub(super) fn draw(cluster: &mut Cluster, family: Family) -> Vec<Planned> {
         }
         (Family::Service, 5 | 6) => once(Fault::Event(HostEvent::draw_crash(random, &mix))),
         (Family::Service, _) => once(Fault::ServiceDies),
-        (Family::Maintenance, _) => {
+        (Family::Maintenance, choice) => {
             let setting = pick(
                 random,
                 &[
@@ -213,7 +215,17 @@ pub(super) fn draw(cluster: &mut Cluster, family: Family) -> Vec<Planned> {
                     Setting::NodeMaintenance(at),
                 ],
             );
-            lasting(Fault::Setting(setting))
+            let mut faults = lasting(Fault::Setting(setting));
+            if choice == 0 {
+                // The node returns only after the end of the maintenance.
+                faults.push(planned(
+                    Fault::PacemakerStopped(at),
+                    seconds(2),
+                    spans[0] + seconds(8),
+                ));
+                faults.push(planned(Fault::EngineStopped(at), seconds(8), spans[0] + seconds(2)));
+            }
+            faults
         }
         (Family::Standby, 0..3) => all
             .clone()
@@ -240,6 +252,7 @@ pub(super) fn begin(cluster: &mut Cluster, planned: &Planned) {
             cluster.with_pacemakerd(at, |it, env, host| it.kill(env, host, daemon))
         }
         Fault::EngineKilled(at) if cluster.responds(at) => death::kill(cluster, at),
+        Fault::EngineStopped(at) => stop_engine(cluster, at, planned.until),
         Fault::Frozen(at) if cluster.responds(at) => cluster.hosts[at].frozen_until = planned.until,
         Fault::DiskHangs(at) => cluster.hosts[at].disk_busy_until = planned.until,
         Fault::ClockStep(at, step) => cluster.hosts[at].clock.step(step),
@@ -262,6 +275,15 @@ pub(super) fn begin(cluster: &mut Cluster, planned: &Planned) {
             }
         }
         _ => {}
+    }
+}
+
+fn stop_engine(cluster: &mut Cluster, at: usize, until: Time) {
+    let machine = &cluster.machines[at];
+    if machine.is_awake() && machine.has_stopped_cleanly && cluster.engine(at).is_some() {
+        cluster.world.leave(at);
+        cluster.end_engine(at);
+        (cluster.machines[at].sbd, cluster.machines[at].engine_at) = (None, until);
     }
 }
 

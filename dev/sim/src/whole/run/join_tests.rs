@@ -67,3 +67,20 @@ fn a_sick_node_stays_while_pacemaker_is_stopped_everywhere() {
     assert!(run.cluster.hosts[1].controller().is_some());
     assert_eq!(run.end(), None);
 }
+
+#[test]
+fn a_refresh_does_not_forget_a_service_on_a_node_that_was_stopped_in_maintenance() {
+    for (nodes, setting) in [(3, Setting::Maintenance), (2, Setting::Unmanaged)] {
+        let mut run = Run::scripted(Mix::plain(nodes), ());
+        run.inject(Fault::Setting(setting), seconds(40));
+        run.run_for(seconds(2));
+        run.inject(Fault::PacemakerStopped(0), seconds(70));
+        run.run_for(seconds(6));
+        run.inject(Fault::EngineStopped(0), seconds(60));
+        run.run_for(seconds(10));
+        assert!(run.cluster.engine(0).is_none() && run.cluster.runs(0, SERVICE));
+        run.inject(Fault::Refresh, Duration::ZERO);
+        run.wait_for(|it| (1..nodes).any(|at| it.cluster.runs(at, SERVICE)));
+        assert_eq!(run.end(), None);
+    }
+}
