@@ -53,9 +53,14 @@ impl Flaw {
         *self != Flaw::Unchecked
     }
 
-    /// Whether sbd would miss a request in this slot of a disk.
+    /// Whether sbd might miss a request in this slot of a disk.
     pub fn misses_slot(&self, slot: &str) -> bool {
-        matches!(self, Flaw::WrongName(name) if !name.eq_ignore_ascii_case(slot))
+        match self {
+            Flaw::WrongName(name) => !name.eq_ignore_ascii_case(slot),
+            // sbd stops with the engine, and no peer can see whether the host is still on.
+            Flaw::LeftActive => true,
+            _ => false,
+        }
     }
 
     /// What to do about it, as sentences without the last full stop.

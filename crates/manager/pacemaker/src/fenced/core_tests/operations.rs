@@ -390,6 +390,21 @@ fn no_request_is_written_to_a_slot_that_sbd_does_not_read() {
 }
 
 #[test]
+fn only_a_power_device_fences_a_node_that_has_left_resources_active() {
+    for (agent, is_fenced) in [("fence_sbd", false), ("fence_ipmilan", true)] {
+        let mut net = Net::new(3);
+        net.device(&ALL, "d", agent, ANY);
+        net.input("n1", Input::SbdChecked(Some(Flaw::LeftActive)));
+        net.wait(1);
+        net.kill("n1");
+        net.wait(2);
+        net.fence(("n2", 1), 5, "reboot", "n1");
+        net.wait(200);
+        assert_eq!(net.answer(("n2", 1), 5).unwrap().1 == "0/0", is_fenced, "{agent}");
+    }
+}
+
+#[test]
 fn a_lost_node_counts_as_fenced_after_the_watchdog_timeout() {
     for nodes in [None, Some(&["n1"][..])] {
         let mut net = Net::new(3);
