@@ -7,18 +7,23 @@ use admin::change::CommitError;
 use admin::describe::{describe, summarize};
 use admin::error::AdminError;
 use admin::plan;
+use admin::review::Force;
 use admin::secrets;
 use admin::source::{CibLocation, OpenMode, Source};
-use admin::undo::{UndoError, last_manual_change, number, undo, version_of};
+use admin::undo::{UndoError, before_and_after, last_manual_change, number, undo, version_of};
 use base::CrmExit;
 use cib::journal::{Journal, Walk};
+use cib::merge;
 use cib::store::{DIRECTORY, Store};
 use cli::{Command, Parsed, flag, operand, value};
+use plans::jobs::Watch;
+use plans::{Local, commit};
 use programs::wait;
 use serde_json::{Value, json};
+use status::model::Time;
 use xml::Element;
 
-use crate::output::{self, Fail, Out};
+use crate::output::{self, Fail, Out, print_escaped};
 
 /// The CIB manager writes the change journal up to three seconds after a change.
 const JOURNAL_TIMEOUT: Duration = Duration::from_secs(5);
@@ -199,36 +204,46 @@ fn undo_change(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result
             Fail::usage(format!("invalid change number `{word}`: see `quorate changes`"))
         })?,
     };
-    let step = steps(&journal, &now)?.find(|step| step.change.version == version);
-    let left =
-        undo(&mut source, &journal, version, parsed.has("force").into()).map_err(|error| {
-            let exit = match &error {
-                UndoError::Unknown(_) | UndoError::JournalGap(_) => CrmExit::Nosuch,
-                UndoError::JournalBehind => CrmExit::Tempfail,
-                UndoError::Commit(CommitError::NeedsForce(refusal)) => {
-                    return AdminError::from(refusal.clone()).into();
-                }
-                UndoError::Commit(_) => CrmExit::Error,
-            };
-            let mut message = error.to_string();
-            if let UndoError::Commit(CommitError::Conflicts(all)) = &error {
-                message = format!(
-                    "Change {} conflicts with later changes; nothing was undone. Undo the later \
-                 changes first (see `quorate changes`). The conflicts:",
-                    number(version)
-                );
-                for conflict in all {
-                    message.push_str(&format!("\n  {conflict}"));
-                }
+    let failure = |error: UndoError| -> Fail {
+        let exit = match &error {
+            UndoError::Unknown(_) | UndoError::JournalGap(_) => CrmExit::Nosuch,
+            UndoError::JournalBehind => CrmExit::Tempfail,
+            UndoError::Commit(CommitError::NeedsForce(refusal)) => {
+                return AdminError::from(refusal.clone()).into();
             }
-            Fail::new(exit, message)
-        })?;
+            UndoError::Commit(_) => CrmExit::Error,
+        };
+        let mut message = error.to_string();
+        if let UndoError::Commit(CommitError::Conflicts(all)) = &error {
+            message = format!(
+                "Change {} conflicts with later changes; nothing was undone. Undo the later \
+                 changes first (see `quorate changes`). The conflicts:",
+                number(version)
+            );
+            for conflict in all {
+                message.push_str(&format!("\n  {conflict}"));
+            }
+        }
+        Fail::new(exit, message)
+    };
+    let (before, after) = before_and_after(&journal, &now, version).map_err(failure)?;
+    let force = Force::from(parsed.has("force"));
+    let mut copy = Source::in_memory(now.clone().into());
+    let left = undo(&mut copy, &journal, version, force).map_err(failure)?;
+    let undone = copy.document().map_err(plans::Error::unreachable)?;
+    let undone = merge::merge(&now, &undone, &now)
+        .map_err(|all| failure(CommitError::Conflicts(all).into()))?;
+    let stops = plans::stops::needed(&now, &undone, Time::now())?;
+    if stops.is_empty() || plan::is_dry_run(location) {
+        undo(&mut source, &journal, version, force).map_err(failure)?;
+    } else if let Some(deletion) =
+        commit::stop_first(&Local(location.clone()), stops, (&now, &undone), force)?.deletion
+    {
+        print_escaped(&format!("Stopping {} first\n", deletion.names()));
+        deletion.follow(&mut Watch::open(location)?, &mut |_| {})?;
+    }
     out.line(&format!("Change {} is taken back: the undo made these changes", number(version)));
-    let lines = step
-        .map(|step| {
-            summarize(&step.after, &step.before, &secrets::of(&[&step.before, &step.after]))
-        })
-        .unwrap_or_default();
+    let lines = summarize(&after, &before, &secrets::of(&[&before, &after]));
     lines.iter().chain(&left).for_each(|line| out.line(&format!("    {line}")));
     Ok(CrmExit::Ok)
 }

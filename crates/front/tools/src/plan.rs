@@ -6,6 +6,7 @@ use admin::review::{Force, Review};
 use admin::source::{CibCommand, CibLocation};
 use base::CrmExit;
 use plans::{Effect, Op, Prediction};
+use status::model::Time;
 use status::problems::texts;
 
 use crate::insight::{State, whatif};
@@ -141,8 +142,15 @@ pub(crate) fn preview(
                 .then(|| plans::propose(&host, &outcome.before, ops.clone(), Force::No, &|| false));
             match proposed.transpose() {
                 Ok(proposal) => {
+                    // Upstream's commands delete a resource at once.
+                    let stops = (name == "undo").then(|| {
+                        plans::stops::needed(&outcome.before, &outcome.after, Time::now())
+                    });
+                    let stops = stops.and_then(Result::ok).unwrap_or_default();
                     let effects = proposal.map(|it| it.effects).unwrap_or_default();
-                    crate::output::print_escaped(&report(&location, outcome, &ops, &effects));
+                    crate::output::print_escaped(&report(
+                        &location, outcome, &stops, &ops, &effects,
+                    ));
                     0
                 }
                 Err(error) => {
@@ -161,7 +169,13 @@ pub(crate) fn preview(
     }
 }
 
-fn report(location: &CibLocation, outcome: Outcome, ops: &[Op], effects: &[Effect]) -> String {
+fn report(
+    location: &CibLocation,
+    outcome: Outcome,
+    stops: &[String],
+    ops: &[Op],
+    effects: &[Effect],
+) -> String {
     let Outcome { before, after, is_live } = outcome;
     let secrets = admin::secrets::of(&[&before, &after]);
     let changes = describe::lines(&before, &after, &secrets, Detail::Whole);
@@ -170,7 +184,8 @@ fn report(location: &CibLocation, outcome: Outcome, ops: &[Op], effects: &[Effec
     }
     let review = Review::of(&before, &after, None);
     let state = State::new(before, is_live);
-    let predicted = Prediction::new((&state.cib, &after), ops, effects, state.input(), &secrets);
+    let predicted =
+        Prediction::after_stops(stops, (&state.cib, &after), ops, effects, state.input(), &secrets);
     let arrivals = plans::arrivals::check(
         state.readiness(location),
         (&state.cib, &after),

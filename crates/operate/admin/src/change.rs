@@ -86,6 +86,13 @@ impl CibStore for Source {
     }
 }
 
+/// Asks the CIB manager whether it would accept the patch from this caller. Nothing is changed.
+pub fn rehearse(source: &mut Source, patch: &Element) -> ResultCode {
+    let options = call::DRYRUN;
+    let call = Call { op: "cib_apply_diff", data: Some(patch), options, ..Call::default() };
+    source.call(&call).map_or_else(|rc| rc, |answer| answer.rc)
+}
+
 /// Commits the difference between `read`, the CIB as the caller read it, and `wanted`, the caller's
 /// edited copy. Changes that other clients have made in the meantime are preserved.
 pub fn commit(

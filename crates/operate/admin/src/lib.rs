@@ -40,6 +40,7 @@ pub mod shadow;
 pub mod source;
 pub mod ssh;
 pub mod stale;
+pub mod stop_marks;
 pub mod undo;
 pub mod validate_all;
 pub mod verify;

@@ -2,12 +2,12 @@
 
 use base::secrets::HIDDEN;
 use cib::CibVersion;
-use cib::journal::{Journal, LookupError};
+use cib::journal::{Journal, LookupError, Step};
 use xml::Element;
 
 use crate::change::{self, CibStore, CommitError};
 use crate::review::Force;
-use crate::source;
+use crate::{source, stop_marks};
 
 /// Why an undo failed. The configuration is unchanged.
 #[derive(Debug, Clone, PartialEq, thiserror::Error)]
@@ -62,6 +62,44 @@ pub fn last_manual_change(journal: &Journal) -> Option<CibVersion> {
     journal.changes().find(|change| is_manual(&change.client)).map(|change| change.version)
 }
 
+/// The configuration before and after a change, as its administrator meant it: without the
+/// [marks](stop_marks) of a job. A change that only began to stop resources stands for the one
+/// that its job has then committed.
+pub fn before_and_after(
+    journal: &Journal,
+    now: &Element,
+    version: CibVersion,
+) -> Result<(Element, Element), UndoError> {
+    let (before, after) =
+        journal.before_and_after(now, version).map_err(|missing| match missing {
+            LookupError::Unknown => UndoError::Unknown(version),
+            LookupError::Broken => UndoError::JournalGap(version),
+            LookupError::Behind => UndoError::JournalBehind,
+        })?;
+    let plain = |before, after| (stop_marks::without(before), stop_marks::without(after));
+    let (earlier, mut marked) = (stop_marks::of(&before), stop_marks::of(&after));
+    marked.retain(|id| !earlier.contains(id));
+    let (old, new) = plain(&before, &after);
+    let [was, is] = [&old, &new].map(status::jobs::without);
+    if marked.is_empty() || !cib::diff::same(&was, &is) {
+        return Ok((old, new));
+    }
+    let ends_stops = |step: &Step<'_>| {
+        let edits = |id: &String| step.before.find_id(id) != step.after.find_id(id);
+        let left = stop_marks::of(&step.after);
+        marked.iter().any(|id| !left.contains(id) || !is_manual(&step.change.client) && edits(id))
+    };
+    let later =
+        journal.walk(now).into_iter().flatten().take_while(|it| it.change.version != version);
+    Ok(match later.filter(ends_stops).last() {
+        Some(step) if !is_manual(&step.change.client) => plain(&step.before, &step.after),
+        // An administrator has ended the stops, so nothing is left to undo.
+        Some(_) => (old, new),
+        // Without its marks, the job ends.
+        None => (before, after),
+    })
+}
+
 /// Undoes a change while preserving later ones. Returns a message for each value that could not be
 /// restored.
 pub fn undo(
@@ -71,12 +109,7 @@ pub fn undo(
     force: Force,
 ) -> Result<Vec<String>, UndoError> {
     let now = store.read().map_err(CommitError::Refused)?;
-    let (mut before, after) =
-        journal.before_and_after(&now, version).map_err(|missing| match missing {
-            LookupError::Unknown => UndoError::Unknown(version),
-            LookupError::Broken => UndoError::JournalGap(version),
-            LookupError::Behind => UndoError::JournalBehind,
-        })?;
+    let (mut before, after) = before_and_after(journal, &now, version)?;
     status::jobs::keep(&after, &mut before);
     let mut not_restored = Vec::new();
     keep_passwords(&mut before, &after, &mut not_restored);

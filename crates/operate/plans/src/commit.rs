@@ -2,31 +2,35 @@
 
 use std::sync::Arc;
 
-use admin::change::{self, CibStore, CommitError, PatchError};
-use admin::source::Source;
-use cib::CibVersion;
+use admin::review::Force;
 use status::jobs::Job;
 use status::model::{Time, build};
 use status::secrets::Secrets;
 use xml::Element;
 
+use crate::deletion::{Begun, Deletion};
 use crate::error::{Error, ErrorKind, Result};
 use crate::service::Adoption;
+use crate::store::{require_permission, store};
 use crate::trial::{Limits, Trial};
 use crate::unit_tasks::UnitTasks;
-use crate::{
-    ChangeNumber, Effect, Host, NotRunning, Prediction, Proposal, Seen, configure, propose,
-};
+use crate::{ChangeNumber, Effect, Host, NotRunning, Prediction, Proposal, Seen, propose};
 
-/// Writes the plan's change of the configuration, if it has one.
+#[derive(Clone, Debug, Default)]
+pub struct Written {
+    /// `None` if the configuration has not changed. An undo of it takes back the whole change, also
+    /// if a job has committed that after its stops.
+    pub number: Option<ChangeNumber>,
+    /// The caller must follow it: the change is not made yet.
+    pub deletion: Option<Begun>,
+}
+
+/// Writes the plan's change of the configuration, if it has one. If resources must stop first, it
+/// writes only their marks and the job.
 ///
 /// # Errors
 /// The change conflicts with another, is no longer allowed, or would now have another effect.
-pub fn write(
-    host: &dyn Host,
-    real: Arc<Element>,
-    proposal: &Proposal,
-) -> Result<Option<ChangeNumber>> {
+pub fn write(host: &dyn Host, real: Arc<Element>, proposal: &Proposal) -> Result<Written> {
     let secrets = host.secrets(&[&proposal.read, &proposal.wanted, &real]);
     let change = (&proposal.read, &proposal.wanted);
     let is_empty = !proposal.changes_configuration();
@@ -42,45 +46,64 @@ pub fn write(
             host.require_absent(node)?;
         }
     }
-    if is_outdated(proposal, &host.readable(&real)?, &merged, host, &secrets) {
+    let stops = propose::stops_before(host, (&real, &merged), &proposal.ops, &proposal.effects)?;
+    if is_outdated(proposal, &stops, (&host.readable(&real)?, &merged), host, &secrets) {
         let detail = "The cluster has changed since the plan was made, and would now react \
                       differently. Nothing was committed.";
         return Err(Error::new(ErrorKind::Outdated, detail));
     }
     if is_empty {
-        return Ok(None);
+        return Ok(Written::default());
     }
     // Another change may have removed the node's other fence device since the plan was made.
     propose::review(host, (&real, &merged), proposal.force, &secrets)?;
-    let (read, wanted) = match proposal.trial {
+    let number = match proposal.trial {
         Some(limits) => {
-            (Element::clone(&real), on_trial(host, &real, merged.clone(), limits, proposal)?)
+            if !stops.is_empty() {
+                require_permission(host, (&real, &merged))?;
+            }
+            let wanted = on_trial(host, &real, &merged, limits, proposal)?;
+            store(host, &real, (&real, &wanted))?
         }
-        None => (proposal.read.clone(), proposal.wanted.clone()),
+        None if !stops.is_empty() => {
+            return stop_first(host, stops, (&real, &merged), proposal.force);
+        }
+        None => store(host, &real, change)?,
     };
-    let (reader, writer) = (host.open_complete()?, host.open_as_caller()?);
-    let mut store =
-        Store { reader, writer, first: Some(real), read: CibVersion::default(), written: None };
-    change::commit_with_jobs(&mut store, &read, &wanted).map_err(|error| match error {
-        CommitError::Conflicts(all) if host.restricted(&merged).is_none() => {
-            configure::conflict(ErrorKind::Conflict, &all, &secrets)
-        }
-        CommitError::Conflicts(_) => Error::new(ErrorKind::Conflict, error.to_string()),
-        CommitError::Refused(_) | CommitError::NeedsForce(_) => {
-            Error::new(ErrorKind::Refused, error.to_string())
-        }
-        CommitError::TooManyRetries(_) | CommitError::OtherJob => {
-            Error::new(ErrorKind::Busy, error.to_string())
-        }
-    })?;
-    Ok(store.written.map(ChangeNumber))
+    Ok(Written { number, deletion: None })
+}
+
+/// Begins to stop these resources, for the change from `real` to `wanted`.
+///
+/// # Errors
+/// The CIB manager would reject the change. Nothing is stopped then.
+pub fn stop_first(
+    host: &dyn Host,
+    stops: Vec<String>,
+    (real, wanted): (&Element, &Element),
+    force: Force,
+) -> Result<Written> {
+    require_permission(host, (real, wanted))?;
+    let seen = Seen::new(real.clone(), host.votes(), &host.secrets(&[real]));
+    let timeout_s = Limits::default().timeout_s;
+    let (deletion, marked) = Deletion::begin(&seen, (stops, wanted), force, timeout_s);
+    let mut with_job = marked.clone();
+    deletion.store_as(&mut with_job, &host.owner(), seen.now);
+    // As an alert, the job would show its passwords to the users of an older node.
+    let is_private = !cib::acl::is_enabled(real) || cib::jobs::differ(real, &with_job);
+    // Roles may allow the change, but not its job. The caller then performs all steps.
+    let is_stored = Deletion::of(real) == Ok(None)
+        && is_private
+        && require_permission(host, (real, &with_job)).is_ok();
+    let number = store(host, real, (real, if is_stored { &with_job } else { &marked }))?;
+    Ok(Written { number, deletion: Some(Begun { deletion, is_stored }) })
 }
 
 /// Adds the job to the change itself, so that no failure can separate the two.
 fn on_trial(
     host: &dyn Host,
     real: &Element,
-    mut merged: Element,
+    merged: &Element,
     limits: Limits,
     proposal: &Proposal,
 ) -> Result<Element> {
@@ -92,18 +115,18 @@ fn on_trial(
     }
     let seen = Seen::new(real.clone(), host.votes(), &host.secrets(&[real]));
     let Adoption { added, tasks, .. } = proposal.adoption.clone().unwrap_or_default();
-    let trial = Trial::begin(&seen, &merged, limits)?.expecting(added);
-    trial.store_as(&mut merged, &host.owner(), seen.now);
-    UnitTasks::add(&mut merged, &tasks, &host.owner(), seen.now)?;
-    Ok(merged)
+    let (trial, owner) = (Trial::begin(&seen, merged, limits)?, host.owner());
+    let mut cib = trial.first_write(&seen, (merged, &added), proposal.force, &owner)?;
+    UnitTasks::add(&mut cib, &tasks, &owner, seen.now)?;
+    Ok(cib)
 }
 
 /// Whether the cluster would now do something that the plan does not show, or end differently. It
 /// may do less, because it may have completed some of the steps.
 fn is_outdated(
     proposal: &Proposal,
-    before: &Element,
-    merged: &Element,
+    stops: &[String],
+    (before, merged): (&Element, &Element),
     host: &dyn Host,
     secrets: &Secrets,
 ) -> bool {
@@ -112,39 +135,11 @@ fn is_outdated(
     let plan = &proposal.plan;
     let input = build::input(before, Time::now().s());
     let Prediction { forecast: now, report, .. } =
-        Prediction::new((before, &after), &[], &proposal.effects, input, secrets);
+        Prediction::after_stops(stops, (before, &after), &[], &proposal.effects, input, secrets);
     let was_expected =
         |it: &NotRunning| plan.not_running.iter().any(|old| old.resource == it.resource);
     let ends_elsewhere = |id: &str| report.placement.of(id) != proposal.placement.of(id);
     !now.steps.iter().all(|step| plan.steps.contains(step))
         || !now.not_running.iter().all(was_expected)
         || plan.in_the_end.iter().any(|outcome| ends_elsewhere(&outcome.resource))
-}
-
-/// Reads the complete CIB, and writes as the caller.
-struct Store {
-    reader: Source,
-    writer: Source,
-    /// A CIB that is already loaded, used instead of the first read.
-    first: Option<Arc<Element>>,
-    read: CibVersion,
-    written: Option<CibVersion>,
-}
-
-impl CibStore for Store {
-    fn read(&mut self) -> std::result::Result<Element, String> {
-        let cib = self
-            .first
-            .take()
-            .map_or_else(|| self.reader.read(), |it| Ok(Arc::unwrap_or_clone(it)))?;
-        self.read = CibVersion::of(&cib);
-        Ok(cib)
-    }
-
-    fn patch(&mut self, patch: &Element) -> std::result::Result<(), PatchError> {
-        self.writer.patch(patch)?;
-        // A patch applies only to the version that was read, so the result has the next epoch.
-        self.written = Some(CibVersion { epoch: self.read.epoch + 1, num_updates: 0, ..self.read });
-        Ok(())
-    }
 }

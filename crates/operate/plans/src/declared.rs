@@ -25,7 +25,8 @@ const NODES: [&str; 2] = ["configuration", "nodes"];
 
 /// The declared configuration, with a placeholder for each secret.
 pub fn export(cib: &Element, format: Format, secrets: &Secrets) -> String {
-    let (mut declared, _) = placeholders::mask(&owned::without(cib), secrets);
+    let cib = admin::stop_marks::without(cib);
+    let (mut declared, _) = placeholders::mask(&owned::without(&cib), secrets);
     owned::remove_leftovers(&mut declared);
     // Another cluster has other node ids, and nodes add themselves.
     if let Some(nodes) = declared.at_mut(&NODES) {

@@ -266,7 +266,6 @@ impl Draft<'_> {
 
     fn delete(&mut self, objects: &[String]) -> Result<()> {
         let mut session = Session::new(self.cib.clone());
-        let cluster = Cluster::of_document(self.unvalidated().into(), TOOL).map_err(refused)?;
         let mut all = Vec::new();
         for id in objects {
             let Some(object) = session.object(id) else {
@@ -287,14 +286,6 @@ impl Draft<'_> {
             let parts =
                 [id.clone()].into_iter().chain(members.filter_map(Element::id).map(str::to_owned));
             all.extend(parts.chain(session.users_of(id)));
-        }
-        // The cluster would stop deleted resources without their order.
-        if let Some(id) =
-            all.iter().find(|id| crm_language::running::management(&cluster, id).is_some())
-        {
-            return Err(
-                refused(format!("{id} is running.")).with_help("Stop it first, then delete it.")
-            );
         }
         session.delete(&all).map_err(refused)?;
         self.accept_result((session.cib().clone(), Vec::new()));

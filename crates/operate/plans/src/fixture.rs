@@ -1,16 +1,20 @@
 //! Small clusters for unit tests.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use admin::review::Force;
 use admin::source::CibLocation;
 use crm_language::embedded::{self, Format, Scope};
 use scheduler::simulate::OpSpec;
+use scheduler::text::base_id;
 use scheduler::whatif::{SettleOptions, settle};
 use status::model::{Time, build};
 use status::secrets::Secrets;
 use xml::Element;
 
+use crate::jobs::Step;
+use crate::turns::Here;
 use crate::{Local, Op, Proposal, Seen, propose};
 
 /// Three online nodes.
@@ -54,4 +58,27 @@ pub fn seen(cib: &Element) -> Seen {
 pub fn proposed(cib: &Element, text: &str, prune: bool) -> Proposal {
     let op = Op::Apply { text: text.into(), prune, secrets: Default::default() };
     propose(&Local(CibLocation::local()), cib, vec![op], Force::Yes, &|| false).unwrap()
+}
+
+/// Performs the steps of all jobs, in an idle cluster each. Returns the CIB, and the actions on
+/// resources. Panics if a step deletes an active resource.
+pub fn finished(cib: &Element) -> (Element, Vec<String>) {
+    let (mut cib, mut actions) = (cib.clone(), Vec::new());
+    let here = Here { node: "n1".into(), boot: String::new(), is_command_gone: false };
+    let mut now = Time::now();
+    loop {
+        let end = crate::simulate::settled(cib, &[], Time::now());
+        actions
+            .extend(end.executed.iter().map(|it| format!("{} {}", it.task, base_id(&it.resource))));
+        now = crate::jobs::after(now, 100);
+        let idle_for = Some(Duration::from_secs(60));
+        let seen = Seen { now, idle_for, ..seen(&end.cib) };
+        let Some(Step::Change(_, next)) = crate::takeover::due(&seen, &here) else {
+            return (seen.cib, actions);
+        };
+        for id in crate::stops::missing_from(&next, &seen.cib) {
+            assert_eq!(seen.model.resource(&id).unwrap().instances, [], "{id} is deleted");
+        }
+        cib = next;
+    }
 }

@@ -131,6 +131,12 @@ impl dyn Host + '_ {
         Ok(cib)
     }
 
+    /// Whether a cluster acts on the CIB, which is not so for a file or a shadow copy.
+    pub(crate) fn is_live(&self) -> bool {
+        let location = self.location();
+        location.file.is_none() && location.shadow.is_none()
+    }
+
     /// Opens the CIB in the caller's name. The CIB manager applies the caller's ACLs again.
     pub(crate) fn open_as_caller(&self) -> Result<Source> {
         open(&self.location(), &self.client(), OpenMode::ReadWrite)

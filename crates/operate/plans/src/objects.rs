@@ -36,3 +36,17 @@ pub fn changed_objects(before: &Element, after: &Element) -> Vec<String> {
     let deleted = old.iter().filter(|(id, _)| !new.contains_key(*id));
     changed.chain(deleted).map(|(id, _)| (*id).to_owned()).collect()
 }
+
+/// The objects of `cib` that `other` lacks or has in another form.
+pub(crate) fn differing(cib: &Element, other: &Element) -> String {
+    let mut configuration = cib.child("configuration").cloned().unwrap_or_default();
+    for section in configuration.children_mut() {
+        let known = other.at(&["configuration", section.name()]);
+        let is_same = |it: &Element| {
+            let same_id = known.and_then(|all| all.child_with_id(it.name(), it.id()?));
+            same_id == Some(it)
+        };
+        section.retain_children(|it| !is_same(it));
+    }
+    Element::new("cib").with_child(configuration).to_text()
+}

@@ -132,7 +132,7 @@ pub enum Op {
         #[serde(default)]
         objects: Vec<String>,
     },
-    /// Deletes objects. A resource must be stopped; its members and constraints are deleted with it.
+    /// Deletes objects. A resource is stopped first; its members and constraints are deleted with it.
     Delete {
         objects: Vec<String>,
     },

@@ -103,6 +103,30 @@ pub(crate) fn review(
     Ok(review.concerns().cloned().collect())
 }
 
+/// The resources that [stop](crate::stops) before the change.
+pub(crate) fn stops_before(
+    host: &dyn Host,
+    (real, merged): (&Element, &Element),
+    ops: &[Op],
+    effects: &[Effect],
+) -> Result<Vec<String>> {
+    let stops = match host.is_live() {
+        true => crate::stops::needed(real, merged, Time::now())?,
+        false => Vec::new(),
+    };
+    match stops.first() {
+        // They would begin before the change.
+        Some(id) if !effects.is_empty() || ops.iter().any(Op::is_job) => {
+            let detail = format!(
+                "The change must stop {id} first, so its plan cannot also clean up, restart, \
+                 relocate, drain or fence."
+            );
+            Err(Error::new(ErrorKind::Refused, detail).with_help("Make two plans."))
+        }
+        _ => Ok(stops),
+    }
+}
+
 /// Makes a plan, without an id. Errors locate their cause with the JSON pointer `/do/INDEX/FIELD`.
 ///
 /// # Errors
@@ -134,7 +158,7 @@ pub fn propose(
         draft.apply(op, &format!("/do/{index}"))?;
     }
     let Draft { cib: mut wanted, effects, warnings, goals, adoption, .. } = draft;
-    let mut found = Vec::new();
+    let (mut found, mut stops) = (Vec::new(), Vec::new());
     configure::keep_tokens(&read, &mut wanted);
     let secrets = host.secrets(&[real, &wanted]);
     let changes = match &ops[..] {
@@ -148,7 +172,16 @@ pub fn propose(
     } else {
         let merged = merge_into(real, (&read, &wanted), host, &secrets)?;
         let mut added = review(host, (real, &merged), force, &secrets)?;
-        added.extend(configure::verify(real, &merged, &ops, force, &secrets)?);
+        stops = stops_before(host, (real, &merged), &ops, &effects)?;
+        // A resource that stops first may be renamed.
+        let stopped = (!stops.is_empty()).then(|| status::secrets::without_status(real));
+        added.extend(configure::verify(
+            stopped.as_ref().unwrap_or(real),
+            &merged,
+            &ops,
+            force,
+            &secrets,
+        )?);
         // The checks cover the whole configuration, so their warnings may name objects that ACLs
         // hide. Only a caller who can read everything gets them.
         if read.child("configuration") == real.child("configuration") {
@@ -156,8 +189,14 @@ pub fn propose(
         }
     }
     let input = build::input(&read, Time::now().s());
-    let Prediction { objects, forecast, report, unmet, warnings: more } =
-        Prediction::new((&read, &wanted), &[&ops[..], &goals].concat(), &effects, input, &secrets);
+    let Prediction { objects, forecast, report, unmet, warnings: more } = Prediction::after_stops(
+        &stops,
+        (&read, &wanted),
+        &[&ops[..], &goals].concat(),
+        &effects,
+        input,
+        &secrets,
+    );
     adoption
         .iter()
         .try_for_each(|it| it.require_start(&forecast.not_running, &report.end.state))?;

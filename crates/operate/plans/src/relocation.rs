@@ -8,6 +8,7 @@ use xml::Element;
 
 use crate::error::{Error, ErrorKind, Result};
 use crate::jobs::{OVERDUE_S, QUIET, Step, after};
+use crate::trial::Trial;
 use crate::{Seen, staying};
 
 const CONSTRAINTS: [&str; 2] = ["configuration", "constraints"];
@@ -104,7 +105,10 @@ impl Relocation {
     }
 
     pub fn next(&self, seen: &Seen) -> Step {
-        match seen.is_idle_for(QUIET) || seen.can_decide() && seen.now >= self.deadline {
+        // The constraint also selects the first node of a new service.
+        let is_early = Trial::of(&seen.cib).ok().flatten().is_some_and(|it| it.delays_starts());
+        match !is_early && seen.is_idle_for(QUIET) || seen.can_decide() && seen.now >= self.deadline
+        {
             true => self.cancel(seen),
             false => Step::Wait(seen.activity()),
         }

@@ -22,6 +22,7 @@ pub use parts::{Mount, Parts, files_in, group_of};
 use self::parts::Kind;
 use crate::error::{Error, ErrorKind, Result};
 use crate::relocation::Relocation;
+use crate::store::require_permission;
 use crate::unit_tasks::Task;
 use crate::{Host, NotRunning, Seen};
 
@@ -65,7 +66,6 @@ pub(crate) fn plan(
         return Ok((seen.cib.clone(), Vec::new()));
     }
     let draft = define(&seen.cib, name, &parts, &Default::default())?;
-    require_orderly_stops(seen, &draft, name)?;
     if !host.location().is_local() {
         let note = "No node was asked, because this is not the CIB of the local cluster.";
         return Ok((draft, vec![note.into()]));
@@ -80,6 +80,8 @@ pub(crate) fn plan(
     }
     let ids = group_of(&draft, name).into_iter().flat_map(primitives).filter_map(Element::id);
     let ids = Vec::from_iter(ids);
+    // The answers describe the nodes' files, which are not for a user who may only read.
+    require_permission(host, (&seen.cib, &draft))?;
     let answers = survey::ask(&host.location(), name, &parts)?;
     let mut found = survey::judge(seen, (name, &ids), &answers, force)?;
     let adoption = adoption.get_or_insert_default();
@@ -88,7 +90,7 @@ pub(crate) fn plan(
     adoption.nodes.extend(found.nodes);
     adoption.tasks.extend(found.tasks);
     let mut cib = define(&seen.cib, name, &parts, &found.limits)?;
-    // The scheduler places the group before its probes have found the running unit.
+    // The service starts where its units ran, and on a node that is ready.
     if found.best.is_some() && group_of(&seen.cib, name).is_none() {
         admin::moves::set_preference(&mut cib, name, found.best.as_deref(), false);
         found.warnings.extend(Relocation::begin(seen, &mut cib, name, &host.owner())?);
@@ -117,21 +119,4 @@ pub(crate) fn describe(cib: &Element, name: &str, secrets: &Secrets) -> Vec<Stri
     lines.extend(ready_command.map(|it| format!("+ readiness: the command {it}")));
     lines.extend(files.iter().map(|it| format!("+ readiness: the same {it} on all nodes")));
     lines.iter().map(|it| secrets.redact(it)).collect()
-}
-
-/// The cluster would stop a deleted resource without its order and its timeout.
-fn require_orderly_stops(seen: &Seen, draft: &Element, name: &str) -> Result<()> {
-    let members = group_of(&seen.cib, name).into_iter().flat_map(primitives);
-    let slow = members.filter(|it| matches!(Kind::of(it), Some(Kind::Unit | Kind::Mount)));
-    let is_deleted_while_active = |id: &&str| {
-        group_of(draft, name).is_none_or(|it| it.find_id(id).is_none())
-            && seen.model.resource(id).is_some_and(|it| !it.instances.is_empty())
-    };
-    match slow.filter_map(Element::id).find(is_deleted_while_active) {
-        None => Ok(()),
-        Some(id) => Err(refused(format!(
-            "The change would remove {id}, which is running. Name it again to keep it, or run `crm \
-             resource stop {id}` first."
-        ))),
-    }
 }

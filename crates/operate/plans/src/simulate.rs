@@ -32,6 +32,18 @@ impl Prediction {
     /// Simulates the change from `before` to `after`, followed by the effects. `ops` say what the
     /// change is meant to achieve.
     pub fn new(
+        change: (&Element, &Element),
+        ops: &[Op],
+        effects: &[Effect],
+        input: Input,
+        secrets: &Secrets,
+    ) -> Prediction {
+        Prediction::after_stops(&[], change, ops, effects, input, secrets)
+    }
+
+    /// Like [`new`](Self::new), but these resources [stop](crate::stops) first.
+    pub fn after_stops(
+        stops: &[String],
         (before, after): (&Element, &Element),
         ops: &[Op],
         effects: &[Effect],
@@ -41,9 +53,17 @@ impl Prediction {
         let objects = changed_objects(before, after);
         let was = scheduler::status(&Arc::new(secrets.mask_for_scheduler(before)), input);
         let mut cib = secrets.mask_for_scheduler(after);
+        let stopped = (!stops.is_empty()).then(|| {
+            let mut marked = Element::clone(&was.cib);
+            admin::stop_marks::add(&mut marked, stops);
+            whatif::settle(&Arc::new(marked), SettleOptions { input, ..SettleOptions::default() })
+        });
+        if let Some(status) = stopped.as_ref().and_then(|it| it.cib.child("status")) {
+            cib.child_or_new("status").clone_from(status);
+        }
         let mut notes = warnings::of_change(before, after, input.now);
         notes.extend(assume_promotion_scores(&mut cib, &was, input));
-        let (forecast, report) = simulate(before, &was, cib, effects, &objects, input);
+        let (forecast, report) = simulate(before, &was, (stopped, cib), effects, &objects, input);
         if !forecast.stable {
             notes.push(Problem::warning(
                 Kind::SchedulerComplaint,
@@ -97,11 +117,11 @@ fn assume_promotion_scores(cib: &mut Element, was: &ClusterState, input: Input) 
     notes
 }
 
-/// `was` is the state of `before`, and `cib` the changed CIB.
+/// `was` is the state of `before`, and `cib` the changed CIB. `stopped` precedes the change.
 fn simulate(
     before: &Element,
     was: &ClusterState,
-    mut cib: Element,
+    (stopped, mut cib): (Option<Settled>, Element),
     effects: &[Effect],
     objects: &[String],
     input: Input,
@@ -140,7 +160,10 @@ fn simulate(
     // This fails only for an unknown node, which must be one that the plan itself adds or removes.
     // Such a node runs no resources, so the error is ignored.
     drop(whatif::apply(&mut cib, &events, was, input.now));
-    let report = Report::new(Vec::new(), was, &cib, input, &[]);
+    let mut report = Report::new(Vec::new(), was, &cib, input, &[]);
+    if let Some(first) = stopped {
+        prepend(&mut report.end, first);
+    }
     let mut forecast = Forecast::of(&report, before);
     forecast.steps.retain(|step| !effect_steps.contains(step));
     forecast.steps.splice(0..0, effect_steps);
@@ -151,6 +174,17 @@ fn simulate(
         }
     }
     (forecast, report)
+}
+
+fn prepend(end: &mut Settled, first: Settled) {
+    let starts_again = |stop: &&ExecutedAction| {
+        let start = ExecutedAction { task: "start".into(), ..(*stop).clone() };
+        stop.task == "stop" && end.executed.contains(&start)
+    };
+    end.restarted.extend(first.executed.iter().filter(starts_again).map(|it| it.resource.clone()));
+    end.executed.splice(0..0, first.executed);
+    end.transitions.splice(0..0, first.transitions);
+    end.fenced.splice(0..0, first.fenced);
 }
 
 /// Simulates `cib` until it is idle, after a cleanup of each resource on its node.

@@ -6,6 +6,7 @@ use admin::source::CibLocation;
 use status::jobs::Job;
 use status::turn::Turn;
 
+use crate::deletion::Deletion;
 use crate::error::{Error, Result};
 use crate::failover_test::FailoverTest;
 use crate::jobs::{Step, Watch};
@@ -25,6 +26,7 @@ pub fn due(seen: &Seen, here: &Here) -> Option<Step> {
     let steps = [
         converted.map(|cib| Step::Change(Vec::new(), cib)),
         Trial::of(&seen.cib).ok().flatten().map(|job| job.next(seen)),
+        Deletion::of(&seen.cib).ok().flatten().map(|job| job.next(seen)),
         Relocation::of(&seen.cib).ok().flatten().map(|job| job.next(seen)),
         FailoverTest::of(&seen.cib).ok().flatten().map(|job| job.next(seen)),
         UnitTasks::of(&seen.cib).ok().flatten().map(|job| job.next(seen)),

@@ -3,6 +3,7 @@
 mod begin;
 mod judge;
 mod scope;
+mod stopping;
 #[cfg(test)]
 mod tests;
 
@@ -12,14 +13,17 @@ use std::time::Duration;
 use cib::merge;
 use serde::{Deserialize, Serialize};
 use status::jobs::Job;
-use status::model::{Resource, Time};
+use status::model::Time;
 use xml::Element;
 
 use self::judge::Judge;
 use self::scope::{Run, Scope};
-use crate::error::Result;
+use self::stopping::Preparation;
+use crate::deferred::Next;
+use crate::error::{Error, ErrorKind, Result};
 use crate::jobs::{OVERDUE_S, QUIET, Step, Watch, after};
 use crate::seen::Count;
+use crate::stops::Stops;
 use crate::{Effect, NotRunning, Proposal, Seen, pairs};
 
 /// An agent may need a few monitors before it allows a promotion.
@@ -51,9 +55,16 @@ impl Default for Limits {
     }
 }
 
+/// Releases up to 0.4.0 cannot read the stages that wait for stops, and so leave them alone.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 enum Stage {
+    /// The change is not committed yet, because it deletes running resources.
+    Preparing(Box<Preparation>),
+    /// The new resources of a service stay stopped until no copy of its units runs.
+    Holding(Stops),
     Checking,
+    /// The revert is decided, and deletes resources that may run.
+    Reverting(Stops),
     Reverted,
     /// The failures that the change caused are cleared, too.
     Cleared,
@@ -86,10 +97,10 @@ pub struct Trial {
     /// Whether it has replaced another trial.
     #[serde(default)]
     is_correction: bool,
-    /// The new resources of a service. Unlike other new ones, they must run.
+    /// The new resources. Release 0.4.0 stops them before its revert.
     #[serde(default)]
     added: Vec<String>,
-    /// The revert is decided, and waits until those have stopped.
+    /// Release 0.4.0 has decided on the revert, and has disabled those.
     #[serde(default)]
     stopping: bool,
 }
@@ -100,18 +111,23 @@ impl Job for Trial {
     const ATTRIBUTE: &str = "password_state";
 
     fn stuck_at(&self) -> Option<Time> {
-        Some(after(self.deadline, OVERDUE_S))
+        Some(after(self.stops().map_or(self.deadline, |it| it.deadline), OVERDUE_S))
     }
 
     fn adopted(&self) -> &[String] {
-        &self.added
+        match &self.stage {
+            Stage::Holding(stops) | Stage::Reverting(stops) => &stops.resources,
+            _ => &[],
+        }
     }
 
     fn summary(&self) -> String {
         let reasons =
             self.lost.iter().map(|it| format!(" {} did not run. {}", it.resource, it.why));
-        match self.stage {
-            Stage::Checking if self.stopping => "The change is being reverted.".into(),
+        match &self.stage {
+            Stage::Preparing(it) => it.change.summary(),
+            Stage::Holding(_) => "The service starts once no copy of its units runs.".into(),
+            _ if self.stops().is_some() => "The change is being reverted.".into(),
             Stage::Checking => "The change is on trial.".into(),
             _ => format!("The change was reverted.{}", String::from_iter(reasons)),
         }
@@ -130,6 +146,8 @@ pub enum Verdict {
     NotReverted(Vec<NotRunning>),
     /// The trial of a correction continues this one.
     Replaced,
+    /// The change was not made, for the reason in these sentences.
+    Abandoned(String),
 }
 
 impl Trial {
@@ -137,6 +155,9 @@ impl Trial {
         // A partition without quorum knows nothing about the services.
         if !seen.can_decide() {
             return Step::Wait(seen.activity());
+        }
+        if let Some(stops) = self.stops() {
+            return self.after_stops(seen, &stops);
         }
         let judge = Judge::new(self, seen);
         let is_late = seen.now >= self.deadline;
@@ -157,17 +178,6 @@ impl Trial {
             let (lost, cib) = judge.revert(is_late)?;
             Some(self.reverting(seen, lost, cib))
         };
-        if self.stopping {
-            let is_active = |it: &Resource| self.added.contains(&it.id) && !it.instances.is_empty();
-            return match self.reverted(&seen.cib) {
-                // A start that the DC has just sent is not in the CIB yet.
-                _ if !has_lasted(QUIET * 2, !seen.services().any(is_active)) => {
-                    Step::Wait("the new resources to stop".into())
-                }
-                Some(cib) => self.reverting(seen, self.lost.clone(), cib),
-                None => Step::edit(seen, Trial::remove),
-            };
-        }
         if self.stage == Stage::Reverted {
             if !is_due(Duration::ZERO) {
                 return Step::Wait(seen.activity());
@@ -225,35 +235,35 @@ impl Trial {
         if self.is_reverted() || !seen.model.status.live {
             return self.next(seen);
         }
-        match self.reverted(&seen.cib) {
+        match self.reverted(&seen.cib).filter(|_| self.is_committed()) {
             Some(cib) => self.reverting(seen, Vec::new(), cib),
-            None => Step::edit(seen, Trial::remove),
+            None => self.abandon(seen),
         }
     }
 
     /// Whether a revert must not wait for the command. Fencing erases the record of a failed stop,
     /// and the next node would then fail in the same way.
     pub fn is_urgent(&self, seen: &Seen) -> bool {
-        !self.is_reverted() && Judge::new(self, seen).is_urgent()
+        self.stage == Stage::Checking && !self.stopping && Judge::new(self, seen).is_urgent()
     }
 
+    /// Whether the revert is decided.
     pub fn is_reverted(&self) -> bool {
-        self.stage != Stage::Checking || self.stopping
+        matches!(self.stage, Stage::Reverting(_) | Stage::Reverted | Stage::Cleared)
+            || self.stopping
     }
 
-    fn reverting(&self, seen: &Seen, lost: Vec<NotRunning>, cib: Element) -> Step {
-        let next =
-            Trial { lost, stopping: !self.stopping && !self.added.is_empty(), ..self.clone() };
-        if !next.stopping {
-            return Trial { stage: Stage::Reverted, ..next }.advanced(seen, cib, Vec::new());
-        }
-        // The cluster would stop deleted resources without their order and their timeouts.
-        let mut cib = seen.cib.clone();
-        self.disable_added(&mut cib);
-        Trial::confine(&seen.cib, &mut cib);
-        next.advanced(seen, cib, Vec::new())
+    /// False while resources stop before the change.
+    pub fn is_committed(&self) -> bool {
+        !matches!(self.stage, Stage::Preparing(_))
     }
 
+    /// Whether the cluster may be idle although the change has yet to start its resources.
+    pub(crate) fn delays_starts(&self) -> bool {
+        matches!(self.stage, Stage::Preparing(_) | Stage::Holding(_))
+    }
+
+    /// As release 0.4.0 does before its revert.
     fn disable_added(&self, cib: &mut Element) {
         cib.child_or_new("configuration").child_or_new("resources").for_each_mut(&mut |it| {
             if self.added.iter().any(|id| it.id() == Some(id)) {
@@ -283,13 +293,14 @@ impl Trial {
 /// Carries out the trial that the commit of `proposal` began. `waiting` receives the progress.
 ///
 /// # Errors
-/// The connection to the cluster is lost. The other nodes then finish the trial.
+/// The connection to the cluster is lost, or a resource does not stop. The nodes then finish the
+/// trial.
 pub fn follow(
     watch: &mut Watch,
     proposal: &Proposal,
     waiting: &mut dyn FnMut(&str),
 ) -> Result<Verdict> {
-    let mut last: Option<Trial> = None;
+    let (mut last, mut why): (Option<Trial>, _) = (None, None);
     let is_same = |a: &Trial, b: &Trial| (&a.before, &a.after) == (&b.before, &b.after);
     let timeout_s = proposal.trial.unwrap_or_default().timeout_s;
     let deadline =
@@ -297,11 +308,20 @@ pub fn follow(
     loop {
         match Trial::of(&watch.seen.cib) {
             Ok(Some(trial)) if last.as_ref().is_none_or(|last| is_same(&trial, last)) => {
+                if let Some(why) = trial.obstacle(&watch.seen) {
+                    return Err(Error::new(ErrorKind::Busy, why));
+                }
+                if let Stage::Preparing(it) = &trial.stage
+                    && let Next::Abandon(it) = it.change.next(&watch.seen)
+                {
+                    why = Some(it);
+                }
                 watch.perform(trial.next(&watch.seen), waiting)?;
                 last = Some(trial);
             }
             Ok(Some(other))
-                if other.is_correction && !last.as_ref().is_some_and(Trial::is_reverted) =>
+                if other.is_correction
+                    && last.as_ref().is_some_and(|it| it.is_committed() && !it.is_reverted()) =>
             {
                 return Ok(Verdict::Replaced);
             }
@@ -313,8 +333,13 @@ pub fn follow(
         watch.update()?;
     }
     let seen = &watch.seen;
-    let is_reverted = last.as_ref().is_some_and(|it| it.stage != Stage::Checking);
-    let is_abandoned = last.as_ref().is_some_and(|it| it.stopping);
+    if let Some(Stage::Preparing(it)) = last.as_ref().map(|it| &it.stage)
+        && !it.change.is_committed(&seen.cib)
+    {
+        return Ok(Verdict::Abandoned(it.change.failure(why)));
+    }
+    let is_reverted = last.as_ref().is_some_and(|it| it.is_reverted() && it.stops().is_none());
+    let is_abandoned = last.as_ref().is_some_and(Trial::is_reverted);
     let has_conflict = last.as_ref().is_some_and(|it| it.reverted(&seen.cib).is_none());
     let (still_lost, lost) =
         last.map(|it| (Judge::new(&it, seen).still_lost(), it.lost)).unwrap_or_default();

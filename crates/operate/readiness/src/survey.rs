@@ -43,7 +43,9 @@ fn answer(round: &Round, question: &Question) -> Option<Survey> {
     let (mut all, active) = (resources(&draft, &round.node, round.input()), round.active());
     all.iter_mut()
         .for_each(|it| it.is_active = active.contains(it.id()) && new_address(it).is_none());
-    survey.found = host::check_resources(round, &all, is_member, &mut Results::default());
+    let private = question.private_units(cib, &survey);
+    let is_checked = |it: &Resource| is_member(it) && !private.iter().any(|unit| unit == it.kind());
+    survey.found = host::check_resources(round, &all, is_checked, &mut Results::default());
     survey.found.rejoin.clear();
     let network = Network::read().ok()?;
     for (id, note) in

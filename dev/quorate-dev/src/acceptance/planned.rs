@@ -16,6 +16,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     apply(runner)?;
     lasting_failure(runner);
     corrections(runner);
+    deletions(runner)?;
     maintain(runner)?;
     moves(runner);
     lost_node(runner)
@@ -98,6 +99,59 @@ fn corrections(runner: &mut Runner) {
         .step("a correction replaces a change on trial", 1, &line)
         .has(&["The change is applied.", "has replaced this one"])
         .check();
+}
+
+/// `disk` cannot stop while `db` runs, like a file system. `db` stops once its gate is open.
+const GROUP: &str = "\
+primitive disk ocf:quorate:Script params start=true stop=\"test ! -e /run/lab/db\"
+primitive db ocf:quorate:Script params start=\"touch /run/lab/db\" \
+    stop=\"until test -e /run/lab/gate; do sleep 0.1; done; sleep 0.5; rm -f /run/lab/db\" \
+    op stop timeout=300s
+group data disk db
+";
+/// A role may stop any resource, but delete none.
+const OPERATOR: &str = "\
+role operator read xpath:/cib write xpath://meta_attributes
+acl_target ann operator
+property enable-acl=true
+";
+
+fn deletions(runner: &mut Runner) -> io::Result<()> {
+    const RUNS: &str = "crm_resource --wait && test -e /run/lab/db";
+    const IS_GONE: &str = "crm_resource --wait && test ! -e /run/lab/db && \
+                           ! cibadmin -Q | grep -E '\"(data|disk_last_failure_0)\"|quorate-job'";
+    let broken = FILE.replace("params", "params state=/nonexistent/web");
+    runner.lab.share("group.crm", GROUP)?;
+    runner.lab.share("both.crm", &format!("{GROUP}{broken}"))?;
+    runner.lab.share("operator.crm", OPERATOR)?;
+    let line = format!("touch /run/lab/gate; {APPLY} /run/lab/both.crm; {IS_GONE}");
+    runner.step("a revert stops a new group in order", 1, &line).has(&["was reverted"]).check();
+    let line = format!(
+        "quorate export >/run/lab/without.crm && crm configure load update /run/lab/group.crm && \
+         {RUNS} && quorate undo && {IS_GONE}"
+    );
+    runner.step("  so does an undo", 1, &line).has(&["- group data"]).check();
+    runner.step("  its undo starts the group", 2, &format!("quorate undo && {RUNS}")).check();
+    for keep in ["", "--keep"] {
+        let line = format!(
+            "{APPLY} {keep} --prune /run/lab/without.crm && {IS_GONE} && quorate undo && {RUNS}"
+        );
+        runner.step(&format!("  apply --prune {keep} stops it in order"), 1, &line).check();
+    }
+    let line = "crm configure load update /run/lab/operator.crm && \
+                CIB_user=ann quorate service remove data --yes";
+    runner.step("  an operator cannot remove it", 1, line).has(&["do not allow"]).fails().check();
+    let line = "CIB_user=ann quorate service add x --unit cron --plan";
+    runner.step("    nor ask the nodes", 1, line).has(&["do not allow"]).fails().check();
+    runner.step("    it still runs", 1, &format!("{RUNS} && quorate undo")).check();
+    let killed = "rm /run/lab/gate; quorate service remove data --yes >/run/lab/out & \
+                  until grep -q -e Waiting -e removed /run/lab/out; do sleep 0.1; done; kill $!";
+    let line = format!("{killed}; quorate jobs cancel deletion && touch /run/lab/gate && {RUNS}");
+    runner.step("  a removal is cancelled", 1, &line).has(&["is not made"]).check();
+    let line = format!("rm /run/lab/out; {killed}; touch /run/lab/gate");
+    runner.step("  the command of a removal is killed", 1, &line).check();
+    runner.step("    the cluster finishes it", 2, IS_GONE).eventually().check();
+    Ok(())
 }
 
 fn is_as_before(runner: &mut Runner, host: usize) {

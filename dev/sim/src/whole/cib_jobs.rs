@@ -1,4 +1,4 @@
-//! Runs the jobs that the CIB stores: the trial, the move, the turn, and those of a service.
+//! Runs the jobs that the CIB stores: the trial, the deletion, the move, the turn, and those of a service.
 //!
 //! A `terminal` begins a job and performs its steps. The finisher on each node performs those that
 //! stay undone. The `rules` see each step.
@@ -14,6 +14,7 @@ use std::collections::BTreeMap;
 
 use base::Time;
 use pacemaker::pacemakerd::core::Input;
+use plans::service::group_of;
 use plans::takeover;
 use plans::turns::Here;
 use plans::unit_tasks::Action;
@@ -152,7 +153,13 @@ impl Driver for CibJobs {
             7 | 8 => Command::Maintain(work),
             9 => Command::Undrain,
             10 => Command::Cancel,
-            12 => Command::AddService { is_broken: random.random() },
+            12 => {
+                let cib = cluster.hosts[at].document();
+                match (cib.and_then(|it| group_of(it, service::ADDED)), random.random()) {
+                    (Some(_), _) => Command::RemoveService,
+                    (None, is_broken) => Command::AddService { is_broken },
+                }
+            }
             13.. => Command::TestService,
             _ => {
                 cluster.log("the terminals are lost");

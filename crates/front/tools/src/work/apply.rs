@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use admin::source::{self, CibLocation};
 use base::CrmExit;
 use cli::{Command, Parsed, flag, operand, value};
+use plans::commit::Written;
 use plans::jobs::Watch;
 use plans::trial::{self, Limits, Verdict};
 use plans::{ChangeNumber, Local, NotRunning, Op, Plan, Proposal, declared};
@@ -124,17 +125,29 @@ fn apply(location: &CibLocation, parsed: &Parsed, report: &mut Report) -> Result
     }
     let is_live = location.file.is_none() && location.shadow.is_none();
     proposal.trial = (is_live && !parsed.has("keep")).then_some(limits);
-    report.change = plans::commit::write(&host, read_cib(location)?.into(), &proposal)?;
+    let Written { number, deletion } =
+        plans::commit::write(&host, read_cib(location)?.into(), &proposal)?;
+    report.change = number;
     report.change.iter().for_each(|it| console.line(&format!("Committed as change {it}.")));
+    if let Some(deletion) = deletion {
+        deletion.follow(&mut Watch::open(location)?, &mut |what| console.waiting(what))?;
+    }
     report.end = End::Applied;
     if is_live {
-        follow(location, &proposal, limits, &mut console, report).map_err(|error| {
-            let rest = match proposal.trial {
-                Some(_) => "The cluster continues the check; `quorate changes` shows its result",
-                None => "`quorate status` shows its result",
-            };
-            failed(format!("the change is committed, but cannot be followed. {error} {rest}"))
-        })?;
+        let failure =
+            follow(location, &proposal, limits, &mut console, report).map_err(|error| {
+                let rest = match proposal.trial {
+                    Some(_) => {
+                        "The cluster continues the check; `quorate changes` shows its result"
+                    }
+                    None => "`quorate status` shows its result",
+                };
+                failed(format!("the change is committed, but cannot be followed. {error} {rest}"))
+            })?;
+        if let Some(why) = failure {
+            report.end = End::Error;
+            return Err(failed(why));
+        }
     }
     report.print(&console);
     Ok(())
@@ -179,13 +192,14 @@ fn operation(parsed: &Parsed) -> Result<(Op, Vec<String>), Fail> {
     Ok((Op::Apply { text, prune: parsed.has("prune"), secrets }, warnings))
 }
 
+/// Returns why the change was not made, if so.
 fn follow(
     location: &CibLocation,
     proposal: &Proposal,
     limits: Limits,
     console: &mut Console,
     report: &mut Report,
-) -> Result<(), plans::Error> {
+) -> Result<Option<String>, plans::Error> {
     let mut watch = Watch::open(location)?;
     let waiting = &mut |what: &str| console.waiting(what);
     let verdict = match proposal.trial {
@@ -206,6 +220,7 @@ fn follow(
             });
             missing
         }
+        Verdict::Abandoned(why) => return Ok(Some(why)),
         Verdict::Replaced => {
             report.end = End::Replaced;
             Vec::new()
@@ -219,7 +234,7 @@ fn follow(
             still_lost
         }
     };
-    Ok(())
+    Ok(None)
 }
 
 impl Report {

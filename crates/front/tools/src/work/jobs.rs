@@ -4,6 +4,7 @@ use admin::source::CibLocation;
 use base::text::escape_line;
 use cli::{Command, Parsed, flag, operand};
 use member::published::{Ended, Published};
+use plans::deletion::Deletion;
 use plans::failover_test::FailoverTest;
 use plans::jobs::Step;
 use plans::relocation::Relocation;
@@ -18,6 +19,8 @@ use status::turn::Turn;
 
 use super::{Console, failed};
 use crate::output::{Fail, print_best_effort, print_error};
+
+const NOT_MADE: &str = "The change is not made, and its resources may run again.";
 
 pub fn command() -> Command {
     let cancel = cli::command("cancel", "end a job, and undo what it has begun").args([
@@ -136,6 +139,9 @@ fn undoing(seen: &Seen, name: &str, is_forced: bool) -> Result<(Step, String), F
         let result = format!("The test ends, and {} returns to {}.", test.resource, test.origin);
         return Ok((test.finish(seen, None), result));
     }
+    if let (Deletion::NAME, Ok(Some(job))) = (name, Deletion::of(&seen.cib)) {
+        return Ok((job.cancel(seen), NOT_MADE.into()));
+    }
     match (name, Turn::of(&seen.cib), Trial::of(&seen.cib), Relocation::of(&seen.cib)) {
         (Turn::NAME, Ok(Some(turn)), ..) => {
             let mut cib = turns::cancel(&turn, seen, is_forced)?;
@@ -145,6 +151,9 @@ fn undoing(seen: &Seen, name: &str, is_forced: bool) -> Result<(Step, String), F
                 Step::Change(Vec::new(), cib),
                 format!("The turn of {} has ended{standby}.", turn.node),
             ))
+        }
+        (Trial::NAME, _, Ok(Some(trial)), _) if !trial.is_committed() => {
+            Ok((trial.cancel(seen), NOT_MADE.into()))
         }
         (Trial::NAME, _, Ok(Some(trial)), _) if !trial.is_reverted() => {
             let step = trial.cancel(seen);
@@ -158,12 +167,9 @@ fn undoing(seen: &Seen, name: &str, is_forced: bool) -> Result<(Step, String), F
                 "a later change of the same settings prevents the revert",
             )
         }
-        (Trial::NAME, _, Ok(Some(_)), _) => removal(
-            seen,
-            name,
-            is_forced,
-            "the change is already reverted, and the job only clears its failures",
-        ),
+        (Trial::NAME, _, Ok(Some(_)), _) => {
+            removal(seen, name, is_forced, "the change is already being reverted")
+        }
         (Relocation::NAME, .., Ok(Some(job))) => {
             Ok((job.cancel(seen), "The constraints of the move are removed.".into()))
         }

@@ -265,7 +265,7 @@ async fn forms_edit_operations_meta_attributes_options_and_constraints() {
         assert!(status.is_client_error() && html.contains(expected), "{html}");
     }
     let (status, html) = site.post("/plan", &[("verb", "delete"), ("subject", "power")]).await;
-    assert!(status.is_client_error() && html.contains("power is running"), "{html}");
+    assert!(status.is_client_error() && html.contains("Preview it anyway"), "{html}");
 }
 
 #[tokio::test]

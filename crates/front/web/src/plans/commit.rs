@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 use admin::idle::{DcState, Idle};
 use admin::wait_idle::{Dc, POLL_INTERVAL};
 use cib::CibVersion;
+use plans::commit::Written;
 use plans::jobs::Watch;
 use plans::trial::{self, Verdict};
 use plans::{Proposal, effects};
@@ -13,7 +14,7 @@ use plans::{Proposal, effects};
 use super::access::{self, Request};
 use crate::auth::Caller;
 use crate::error::{Error, ErrorKind, Result};
-use crate::model::{ChangeNumber, Commit, Model, NotRunning, Op, Plan, ResourceRole, Time};
+use crate::model::{Commit, Model, NotRunning, Op, Plan, ResourceRole, Time};
 use crate::services::changes::{TOOL, author};
 use crate::snapshot::Snapshot;
 use crate::state::{AppState, Cancelled, Entry, Progress, blocking};
@@ -33,12 +34,13 @@ pub(super) async fn run(
     proposal: Arc<Proposal>,
 ) {
     let (who, what) = (caller.clone(), proposal.clone());
-    let number = match state.compute(move |state, _| write(state, &who, &what)).await {
-        Ok(number) => number,
-        Err(error) => {
-            return drop(entry.progress.send_replace(Progress::Open(proposal, Some(error))));
-        }
-    };
+    let Written { number, deletion } =
+        match state.compute(move |state, _| write(state, &who, &what)).await {
+            Ok(written) => written,
+            Err(error) => {
+                return drop(entry.progress.send_replace(Progress::Open(proposal, Some(error))));
+            }
+        };
     let began = Instant::now();
     let undoes = match proposal
         .ops
@@ -72,8 +74,11 @@ pub(super) async fn run(
     let on_trial = Some(proposal).filter(|it| it.trial.is_some());
     let (shared, who) = (state.clone(), caller.clone());
     let performed = blocking(move || {
-        let failed =
-            requests.iter().find_map(|it| effects::perform(&Request(&shared, &who), it).err());
+        let deleted =
+            deletion.map(|it| it.follow(&mut Watch::open(&shared.backend().cib)?, &mut |_| {}));
+        let failed = deleted.and_then(|it| Some(it.err()?.detail)).or_else(|| {
+            requests.iter().find_map(|it| effects::perform(&Request(&shared, &who), it).err())
+        });
         Ok((failed, reached_version(&shared).ok()))
     });
     let (failed, version) = performed.await.unwrap_or_else(|error| (Some(error.detail), None));
@@ -92,6 +97,7 @@ pub(super) async fn run(
                 version = last;
                 match verdict {
                     Verdict::Kept => {}
+                    Verdict::Abandoned(why) => commit.errors.push(why),
                     Verdict::Replaced => commit.errors.push(trial::REPLACED.into()),
                     Verdict::Reverted { lost, .. } => {
                         (commit.reverted, commit.reverted_because) = (true, lost)
@@ -152,7 +158,7 @@ fn reached_version(state: &AppState) -> Result<CibVersion> {
     access::version(&mut source)
 }
 
-fn write(state: &AppState, caller: &Caller, proposal: &Proposal) -> Result<Option<ChangeNumber>> {
+fn write(state: &AppState, caller: &Caller, proposal: &Proposal) -> Result<Written> {
     // The caller's role may have changed since the plan was made.
     access::require_roles(caller, &proposal.ops)?;
     access::require_live(state)?;

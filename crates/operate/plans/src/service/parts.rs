@@ -258,6 +258,10 @@ fn mount(text: &str) -> Parsed {
     let Mount { device, folder, kind } = Mount::parse(text).ok_or(
         "A file system is DEVICE:FOLDER:TYPE, such as /dev/disk/by-label/shop:/var/lib/shop:ext4.",
     )?;
+    // A node resolves both paths as root, and `..` would reveal whether a private folder exists.
+    if [device, folder].iter().any(|path| path.split('/').any(|it| it == "..")) {
+        return Err("The paths of a file system must not contain `..`.".into());
+    }
     Ok(format!("{device}:{folder}:{kind}"))
 }
 

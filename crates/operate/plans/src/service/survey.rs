@@ -52,6 +52,14 @@ impl Question {
         let Parts { units, addresses, .. } = self.parts.clone();
         Parts { units, addresses, ..Parts::of(cib, &self.name).unwrap_or_default() }
     }
+
+    /// The units whose files a node must not look for. The name of a unit selects paths, that of an
+    /// instance even freely. So where roles apply, these are the new units that `survey` has found.
+    pub fn private_units(&self, cib: &Element, survey: &Survey) -> Vec<String> {
+        let old = Parts::of(cib, &self.name).unwrap_or_default().units;
+        let new = survey.units.keys().filter(|it| !old.contains(it));
+        new.filter(|_| cib::acl::is_enabled(cib)).cloned().collect()
+    }
 }
 
 /// The answers, by node.
@@ -100,7 +108,13 @@ pub(super) fn judge(
 ) -> Result<Found> {
     let refusals =
         answers.iter().flat_map(|(node, it)| it.refusals.iter().map(move |it| (node, &*it.text)));
-    let refusals = by_text(refusals);
+    // The cluster could not stop such a copy.
+    let is_kept = |(node, it): &(&String, &Survey)| {
+        it.units.values().any(|it| it.is_active)
+            && seen.model.node(node).is_some_and(|it| it.maintenance)
+    };
+    let kept = "a unit of the service runs, and the node is in maintenance; stop the unit, or end the maintenance";
+    let refusals = by_text(refusals.chain(answers.iter().filter(is_kept).map(|it| (it.0, kept))));
     if !refusals.is_empty() {
         return Err(configure::refused("", refusals));
     }
@@ -130,7 +144,7 @@ pub(super) fn judge(
             let limits = found.limits.entry(unit.clone()).or_insert(it.limits);
             *limits = limits.longest(it.limits);
             if it.is_active {
-                notes.push((node, format!("{unit} runs now; the cluster takes it over, may restart it, and leaves one copy")));
+                notes.push((node, format!("{unit} runs now; the cluster stops every copy, and then starts the service on one node")));
                 found.tasks.push(Task::new(node, unit, Action::Restore));
             }
             if it.is_enabled {
@@ -141,7 +155,7 @@ pub(super) fn judge(
     }
     found.warnings.extend(by_text(notes.iter().map(|it| (it.0, &*it.1))));
     if cib::acl::is_enabled(&seen.cib) {
-        found.warnings.push("Roles are enabled, so the nodes check commands, files and devices only after the commit.".into());
+        found.warnings.push("Roles are enabled, so the nodes check programs, files and devices only after the commit.".into());
     }
     Ok(found)
 }

@@ -10,27 +10,14 @@ use xml::Element;
 use super::{Limits, Stage, Trial};
 use crate::error::{Error, ErrorKind, Result};
 use crate::jobs::after;
+use crate::objects::differing;
 use crate::seen::Count;
-use crate::{Seen, affected, changed_objects, simulate};
+use crate::{Seen, affected, changed_objects, simulate, stops};
 
 /// The default settle time does not wait for a rarer monitor.
 const MONITOR_MAX_S: u32 = 120;
 /// From the start of a monitor to its result in the CIB.
 const MONITOR_TIME_S: u32 = 2;
-
-/// The objects of `cib` that `other` lacks or has in another form.
-fn differing(cib: &Element, other: &Element) -> String {
-    let mut configuration = cib.child("configuration").cloned().unwrap_or_default();
-    for section in configuration.children_mut() {
-        let known = other.at(&["configuration", section.name()]);
-        let is_same = |it: &Element| {
-            let same_id = known.and_then(|all| all.child_with_id(it.name(), it.id()?));
-            same_id == Some(it)
-        };
-        section.retain_children(|it| !is_same(it));
-    }
-    Element::new("cib").with_child(configuration).to_text()
-}
 
 /// The time in which a monitor checks each of the selected services.
 fn monitor_time_s(state: &ClusterState, is_selected: impl Fn(&str) -> bool) -> u32 {
@@ -71,7 +58,10 @@ impl Trial {
             let mut confined = wanted.clone();
             Trial::confine(&seen.cib, &mut confined);
             let exceeds_role = !changed_objects(&confined, wanted).is_empty();
-            if exceeds_role || first.stopping || !is_same && scope.affected.is_disjoint(&affected) {
+            if exceeds_role
+                || first.stops().is_some()
+                || !is_same && scope.affected.is_disjoint(&affected)
+            {
                 return Err(busy());
             }
             if first.stage == Stage::Checking {
@@ -129,20 +119,15 @@ impl Trial {
             to_clear,
             cleanups: 0,
             is_correction: first.is_some(),
-            added: first
-                .filter(|it| it.stage == Stage::Checking)
-                .map(|it| it.added)
-                .unwrap_or_default(),
+            added: stops::missing_from(&old, &new),
             stopping: false,
         })
     }
 
     /// Also reverts the change if one of these new resources does not run.
-    #[must_use]
-    pub fn expecting(mut self, added: Vec<String>) -> Trial {
+    pub(super) fn expecting(mut self, added: &[String]) -> Trial {
         let counts = added.iter().map(|id| Count { resource: id.clone(), running: 1, promoted: 0 });
         self.expected.extend(counts);
-        self.added.extend(added);
         self
     }
 

@@ -185,7 +185,8 @@ impl Trial {
         if self.stopping {
             self.disable_added(&mut after);
         }
-        let mut reverted = merge::merge(&after, &before, cib).ok()?;
+        let unmarked = self.stops().map(|it| it.unmarked(cib));
+        let mut reverted = merge::merge(&after, &before, unmarked.as_ref().unwrap_or(cib)).ok()?;
         Trial::confine(cib, &mut reverted);
         Some(reverted)
     }

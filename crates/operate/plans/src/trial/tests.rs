@@ -1,8 +1,9 @@
+use admin::review::Force;
 use scheduler::simulate::{Injections, inject};
 use status::jobs;
 
 use super::*;
-use crate::fixture::{load, running, seen, settled};
+use crate::fixture::{finished, load, proposed, running, seen, settled};
 
 const CLUSTER: &str = "primitive a ocf:t:A\nprimitive web ocf:t:Web params password=old\n\
                        primitive z ocf:t:Z";
@@ -270,4 +271,103 @@ fn a_service_that_is_moving_at_the_commit_is_judged() {
     let moving = with_result(&running(CLUSTER), "web_stop_0@n2=0");
     assert_eq!(Count::of(seen(&moving).model.resource("web").unwrap()).running, 0);
     assert!(job(&on_trial(&moving, TYPO)).expected.iter().any(|it| it.resource == "web"));
+}
+
+const GROUP: &str = "primitive disk ocf:t:Disk\nprimitive db ocf:t:Db\ngroup g disk db";
+
+fn first_write(old: &Element, wanted: &Element) -> Element {
+    let trial = Trial::begin(&seen(old), wanted, Limits::default()).unwrap();
+    trial.first_write(&seen(old), (wanted, &[]), Force::No, "root").unwrap()
+}
+
+fn pruned(cib: &Element) -> Element {
+    let proposal = proposed(cib, &format!("{CLUSTER}\nproperty stonith-enabled=false"), true);
+    merge::merge(&proposal.read, &proposal.wanted, cib).unwrap()
+}
+
+#[test]
+fn a_revert_stops_new_resources_in_their_order_and_repairs_the_others_at_once() {
+    let (old, new) = committed(&format!("{TYPO}\n{GROUP}"));
+    let reverting = changed(next(&settled(&new, &FAILING), 1));
+    let [was, is] = [&old, &reverting].map(|it| it.child("configuration").unwrap());
+    assert!(is.find_id("db").is_some());
+    assert_eq!(is.find_id("web"), was.find_id("web"));
+    let (end, actions) = finished(&reverting);
+    assert_eq!(actions[..2], ["stop db", "stop disk"]);
+    assert_eq!(end.child("configuration"), Some(was));
+}
+
+#[test]
+fn a_revert_waits_for_a_resource_that_cannot_stop() {
+    let new = settled(&committed(GROUP).1, &[]);
+    let reverting = changed(job(&new).cancel(&seen(&new)));
+    let blocked = settled(&load(&reverting, "property maintenance-mode=true"), &[]);
+    let idle_for = Some(Duration::from_secs(5));
+    let late = Seen { now: after(Time::now(), 9999), idle_for, ..seen(&blocked) };
+    assert!(matches!(job(&blocked).next(&late), Step::Wait(_)));
+    assert!(job(&blocked).obstacle(&late).unwrap().contains("cannot stop"));
+}
+
+#[test]
+fn without_fencing_only_a_failed_stop_does_not_delay_a_revert() {
+    let new = settled(&committed(GROUP).1, &[]);
+    let reverting = changed(job(&new).cancel(&seen(&new)));
+    let node = seen(&new).model.resource("db").unwrap().instances[0].node.clone();
+    let waits = |id| {
+        let failed = settled(&reverting, &[&format!("{id}_stop_0@{node}=1")]);
+        matches!(next(&failed, 5), Step::Wait(_))
+    };
+    // `disk` still runs under a failed `db`.
+    assert_eq!(["db", "disk"].map(waits), [true, false]);
+}
+
+#[test]
+fn a_change_on_trial_follows_its_stops_and_its_revert_starts_the_resources() {
+    let old = running(&format!("{CLUSTER}\n{GROUP}"));
+    let preparing = first_write(&old, &pruned(&old));
+    assert_eq!(changed(job(&preparing).cancel(&seen(&preparing))), old);
+    let (end, actions) = finished(&preparing);
+    assert_eq!(actions, ["stop db", "stop disk"]);
+    assert_eq!(end.child("configuration"), pruned(&old).child("configuration"));
+    let checking = changed(next(&settled(&preparing, &[]), 1));
+    let (end, actions) = finished(&changed(job(&checking).cancel(&seen(&checking))));
+    assert_eq!(actions, ["start disk", "start db"]);
+    assert_eq!(end.child("configuration"), old.child("configuration"));
+}
+
+#[test]
+fn an_abandoned_correction_leaves_the_first_change_on_trial() {
+    let first = settled(&committed(GROUP).1, &[]);
+    let second = first_write(&first, &pruned(&first));
+    assert!(Trial::begin(&seen(&second), &load(&second, TYPO), Limits::default()).is_err());
+    assert_eq!(job(&changed(job(&second).cancel(&seen(&second)))), job(&first));
+}
+
+#[test]
+fn release_0_4_reads_no_stage_that_it_would_cut_short() {
+    #[derive(Deserialize)]
+    enum Released {
+        Checking,
+        Reverted,
+        Cleared,
+    }
+    let stored = |cib: &Element| serde_json::to_value(job(cib)).unwrap();
+    let is_read = |cib: &Element| Released::deserialize(&stored(cib)["stage"]).is_ok();
+    let checking = settled(&committed(GROUP).1, &[]);
+    // It stops these before a revert of its own.
+    assert!(is_read(&checking) && stored(&checking)["added"] == serde_json::json!(["db", "disk"]));
+    assert!(!is_read(&changed(job(&checking).cancel(&seen(&checking)))));
+    assert!(!is_read(&first_write(&checking, &pruned(&checking))));
+}
+
+#[test]
+fn a_revert_of_release_0_4_is_finished() {
+    let (old, new) = committed(GROUP);
+    let mut cib = settled(&new, &[]);
+    let trial = Trial { stopping: true, ..job(&cib) };
+    trial.disable_added(&mut cib);
+    trial.store(&mut cib);
+    let (end, actions) = finished(&cib);
+    assert_eq!(actions, ["stop db", "stop disk"]);
+    assert_eq!(end.child("configuration"), old.child("configuration"));
 }

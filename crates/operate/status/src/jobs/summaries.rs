@@ -14,6 +14,7 @@ pub fn summaries(cib: &Element, now: Time) -> Vec<JobSummary> {
         let time = |name| value(entry, name)?.parse::<u32>().ok().map(|it| Time::from_s(it.into()));
         let title = match name {
             "trial" => "try a change",
+            "deletion" => "stop resources before a change",
             "move" => "move a resource",
             "units" => "run systemctl",
             "test" => "test a service",

@@ -188,6 +188,12 @@ fn changes(runner: &mut Runner, api: &Api<'_>) {
     let undone = api.change(&json!([{"op": "undo", "change": number}]));
     undone.check(runner, "the move is undone", 200, &[&format!("\"undoes\":{number}")]);
     api.get("/resources/web").send().check(runner, "the resource is back", 200, &[&runs_on(2)]);
+    let deleted = api.change(&json!([{"op": "delete", "objects": ["hidden"]}]));
+    deleted.check(runner, "a running resource is stopped and deleted", 200, &done);
+    api.get("/resources/hidden").send().check(runner, "  it is gone", 404, &[]);
+    let undone = api.change(&json!([{"op": "undo", "change": deleted.json()["number"]}]));
+    undone.check(runner, "  that is undone", 200, &done);
+    api.shows(runner, "  it runs again", "/resources/hidden", &["\"state\":\"running\""]);
     api.change(&json!([{"op": "restart", "resource": "web"}])).check(
         runner,
         "a resource is restarted",

@@ -4,12 +4,14 @@ use std::collections::BTreeSet;
 
 use base::Time;
 use plans::Seen;
+use plans::deletion::Deletion;
 use plans::failover_test::FailoverTest;
 use plans::jobs::Step;
 use plans::relocation::Relocation;
 use plans::trial::Trial;
 use plans::unit_tasks::UnitTasks;
 use status::jobs::Job;
+use status::model::NodeState;
 use status::problems::Kind;
 use status::turn::Stage;
 use xml::Element;
@@ -69,7 +71,8 @@ fn summaries(cib: &Element) -> Vec<String> {
     let all = [trial_of(cib).map(|it| it.summary()), moving, turn_of(cib).map(|it| it.summary())];
     let test = FailoverTest::of(cib).expect("the test is readable").map(|it| it.summary());
     let tasks = UnitTasks::of(cib).expect("the tasks are readable").map(|it| it.summary());
-    all.into_iter().chain([test, tasks]).flatten().collect()
+    let deletion = Deletion::of(cib).expect("the deletion is readable").map(|it| it.summary());
+    all.into_iter().chain([test, tasks, deletion]).flatten().collect()
 }
 
 impl Rules {
@@ -79,10 +82,26 @@ impl Rules {
         (self.disturbed, self.writes) = (cluster.now(), 0);
         let is_correction = trial_of(&seen.cib).is_some() && version(cib) > version(&seen.cib);
         cluster.found.reach(Rare::TrialReplaced, is_correction);
-        self.on_write(cluster, at, cib);
+        self.on_write(cluster, at, seen, cib);
     }
 
-    fn on_write(&mut self, cluster: &mut Cluster, at: usize, cib: &Element) {
+    fn on_write(&mut self, cluster: &mut Cluster, at: usize, seen: &Seen, cib: &Element) {
+        let is_deleted =
+            |id: &&str| cib.child("configuration").is_some_and(|it| it.find_id(id).is_none());
+        // A node that has left the cluster's view is fenced, or is not the job's to stop.
+        let is_online = |it: &usize| {
+            seen.model
+                .node(&cluster.hosts[*it].name)
+                .is_some_and(|it| it.state == NodeState::Online)
+        };
+        let nodes = Vec::from_iter(ring_of(cluster, at).into_iter().filter(is_online));
+        for id in seen.services().map(|it| &*it.id).filter(is_deleted) {
+            if nodes.iter().any(|it| cluster.runs(*it, id)) {
+                cluster
+                    .found
+                    .report(Rule::OrderBroken, format!("n{} deletes {id} while it runs", at + 1));
+            }
+        }
         let jobs = summaries(cib);
         cluster.log(format_args!(
             "n{} writes version {:?} with the jobs {jobs:?}",
@@ -102,7 +121,7 @@ impl Rules {
     /// A step that the cluster has decided on.
     pub fn on_step(&mut self, cluster: &mut Cluster, at: usize, seen: &Seen, step: &Step) {
         let Step::Change(_, cib) = step else { return };
-        self.on_write(cluster, at, cib);
+        self.on_write(cluster, at, seen, cib);
         if version(cib) == version(&seen.cib) {
             return;
         }
@@ -171,6 +190,8 @@ impl Rules {
                 && FailoverTest::of(cib) == Ok(None)
             {
                 "a turn without its test"
+            } else if !admin::stop_marks::of(cib).is_empty() && !status::jobs::has_any(cib) {
+                "a stopped resource without its job"
             } else if cluster.all().any(is_stray) {
                 "a standby without its turn"
             } else {

@@ -1,7 +1,9 @@
-//! Mirrors `quorate service add` and `test`.
+//! Mirrors `quorate service add`, `remove` and `test`.
 
+use admin::review::Force;
 use generate::parts::pairs;
 use plans::Seen;
+use plans::deletion::Deletion;
 use plans::failover_test::{FailoverTest, Route, Stage, active_node};
 use plans::jobs::Step;
 use plans::service::{Parts, define, group_of};
@@ -28,10 +30,8 @@ pub(super) fn add(seen: &Seen, is_broken: bool, owner: &str) -> Option<Element> 
     let check = group.child_with_id_mut("primitive", "new-check")?;
     check.push(pairs("instance_attributes", "new-fault", &[(BROKEN, &is_broken.to_string())]));
     let limits = Limits { timeout_s: TIMEOUT_S, covers_monitors: false, ..Limits::default() };
-    let trial = Trial::begin(seen, &cib, limits).ok()?;
-    trial
-        .expecting(vec![ADDED_UNIT.into(), "new-check".into()])
-        .store_as(&mut cib, owner, seen.now);
+    let (trial, added) = (Trial::begin(seen, &cib, limits).ok()?, [ADDED_UNIT, "new-check"]);
+    let mut cib = trial.first_write(seen, (&cib, &added.map(Into::into)), Force::No, owner).ok()?;
     let tasks = [Action::Restore, Action::Disable].map(|it| Task::new("n1", UNIT, it));
     UnitTasks::add(&mut cib, &tasks, owner, seen.now).ok()?;
     Some(cib)
@@ -40,6 +40,17 @@ pub(super) fn add(seen: &Seen, is_broken: bool, owner: &str) -> Option<Element> 
 pub(super) fn follow_add(seen: &Seen) -> Option<Step> {
     let of_trial = Trial::of(&seen.cib).ok()?.map(|it| it.next(seen));
     of_trial.or_else(|| Some(UnitTasks::of(&seen.cib).ok()??.next(seen)))
+}
+
+/// Mirrors `commit::write`, for a service that must stop first.
+pub(super) fn remove(seen: &Seen, owner: &str) -> Option<Element> {
+    let mut wanted = seen.cib.clone();
+    wanted.at_mut(&["configuration", "resources"])?.retain_children(|it| it.id() != Some(ADDED));
+    let stops = plans::stops::needed(&seen.cib, &wanted, seen.now).ok()?;
+    (!stops.is_empty() && Deletion::of(&seen.cib) == Ok(None)).then_some(())?;
+    let (job, mut cib) = Deletion::begin(seen, (stops, &wanted), Force::No, TIMEOUT_S);
+    job.store_as(&mut cib, owner, seen.now);
+    Some(cib)
 }
 
 /// Mirrors `unit_tasks::perform`.

@@ -2,6 +2,7 @@
 
 use base::Time;
 use plans::Seen;
+use plans::deletion::Deletion;
 use plans::failover_test::FailoverTest;
 use plans::jobs::Step;
 use plans::relocation::Relocation;
@@ -39,6 +40,7 @@ pub(super) enum Command {
     AddService {
         is_broken: bool,
     },
+    RemoveService,
     TestService,
     Drain(usize),
     Maintain(Work),
@@ -149,6 +151,7 @@ impl Command {
                 Relocation::begin(seen, &mut cib, SERVICE, OWNER).ok()?;
             }
             Command::AddService { is_broken } => cib = service::add(seen, is_broken, OWNER)?,
+            Command::RemoveService => cib = service::remove(seen, OWNER)?,
             Command::TestService => cib = service::begin_test(seen, OWNER)?,
             Command::Drain(at) => return ask(format!("n{}", at + 1)),
             Command::Maintain(_) => return ask(here.node.clone()),
@@ -161,7 +164,10 @@ impl Command {
                     cib = turns::cancel(&turn, seen, turn.is_stuck(seen.now)).ok()?
                 }
                 (_, Some(trial)) => return Some(trial.cancel(seen)),
-                _ => return Some(Relocation::of(&cib).ok()??.cancel(seen)),
+                _ => {
+                    let of_deletion = Deletion::of(&cib).ok()?.map(|it| it.cancel(seen));
+                    return of_deletion.or_else(|| Some(Relocation::of(&cib).ok()??.cancel(seen)));
+                }
             },
         }
         Some(write(cib))
@@ -173,6 +179,7 @@ impl Command {
             (Command::Apply(_), _) => Trial::of(cib).ok().flatten().map(|it| it.next(seen)),
             (Command::Move(_), _) => Relocation::of(cib).ok().flatten().map(|it| it.next(seen)),
             (Command::AddService { .. }, _) => service::follow_add(seen),
+            (Command::RemoveService, _) => Deletion::of(cib).ok().flatten().map(|it| it.next(seen)),
             (Command::TestService, _) => service::follow_test(seen),
             (Command::Maintain(work), Some(turn)) if turn.holder == *holder => {
                 let has_ended =

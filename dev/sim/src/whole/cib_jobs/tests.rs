@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use super::change::version;
 use super::*;
+use crate::stack::agents::AgentFault;
 use crate::whole::faults::Fault;
 use crate::whole::mix::{Fencing, Mix, SERVICE, Votes, seconds};
 use crate::whole::run::Run;
@@ -11,15 +12,16 @@ use crate::whole::run::Run;
 const GOOD: Command = Command::Apply(Change { is_broken: false, banned: None });
 const BAD: Command = Command::Apply(Change { is_broken: true, banned: None });
 /// Each command with the number of its steps. Those of a drain include `undrain`.
-const JOBS: [(Command, usize); 8] = [
+const JOBS: [(Command, usize); 9] = [
     (GOOD, 2),
     (BAD, 4),
     (Command::Move(1), 2),
     (Command::Drain(0), 4),
     (Command::Maintain(Work::Reboots), 6),
-    (Command::AddService { is_broken: false }, 5),
-    (Command::AddService { is_broken: true }, 8),
+    (Command::AddService { is_broken: false }, 6),
+    (Command::AddService { is_broken: true }, 9),
     (Command::TestService, 6),
+    (Command::RemoveService, 2),
 ];
 
 /// Waits until a step is written, but its writer has not got the reply.
@@ -36,6 +38,16 @@ fn interrupt(mix: Mix, (command, steps): (Command, usize), step: usize, off: &[u
     println!("{case}");
     let mut run = Run::scripted(mix, CibJobs::default());
     let origin = run.cluster.all().find(|at| run.cluster.runs(*at, SERVICE)).unwrap();
+    if matches!(command, Command::RemoveService) {
+        run.driver.start(&run.cluster, 0, Command::AddService { is_broken: false });
+        run.wait_for(|run| run.driver.terminals.is_empty());
+        run.driver.steps = 0;
+        // Longer than the default timeout, and than any delay of a job.
+        let slow = Some(AgentFault::Slow(seconds(30)));
+        for host in &mut run.cluster.hosts {
+            host.running.set_fault(service::ADDED_UNIT, "stop", slow);
+        }
+    }
     run.driver.start(&run.cluster, 0, command);
     run_until_step(&mut run, 1);
     run.inject(Fault::Change, Duration::ZERO);
@@ -58,11 +70,13 @@ fn interrupt(mix: Mix, (command, steps): (Command, usize), step: usize, off: &[u
     assert_eq!(run.end(), None, "{case}");
     match command {
         Command::AddService { is_broken } => {
-            let is_kept =
-                plans::service::group_of(&run.cluster.hosts[0].disk, service::ADDED).is_some();
+            let is_kept = group_of(&run.cluster.hosts[0].disk, service::ADDED).is_some();
             let (action, ran) = run.driver.last_task.expect(&case);
             assert_eq!((is_kept, action == Action::Disable), (!is_broken, !is_broken), "{case}");
             assert!(is_kept || !ran, "{case}");
+        }
+        Command::RemoveService => {
+            assert_eq!(group_of(&run.cluster.hosts[0].disk, service::ADDED), None, "{case}");
         }
         Command::TestService if off.is_empty() => {
             assert!(run.cluster.runs(origin, SERVICE), "{case}")
@@ -99,6 +113,11 @@ fn a_test_returns_the_service_without_its_command() {
 #[test]
 fn a_revert_survives_a_power_cut_after_each_step() {
     (1..=JOBS[1].1).for_each(|step| interrupt(pair(), JOBS[1], step, &[0]));
+}
+
+#[test]
+fn a_deletion_survives_a_power_cut_during_its_stops() {
+    [[0], [1]].iter().for_each(|off| interrupt(pair(), JOBS[8], 1, off));
 }
 
 /// n1 has missed a change. It has quorum while Pacemaker is stopped on n2 for this long.

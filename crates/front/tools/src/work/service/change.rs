@@ -4,6 +4,7 @@ use admin::readiness::Scope;
 use admin::review::Force;
 use admin::source::CibLocation;
 use cli::Parsed;
+use plans::commit::Written;
 use plans::failover_test::active_node;
 use plans::jobs::Watch;
 use plans::service::Parts;
@@ -11,7 +12,7 @@ use plans::trial::{self, Verdict};
 use plans::unit_tasks::{self, Action, Task, UnitTasks};
 use plans::{ChangeNumber, Host, Local, NotRunning, Op, Plan, Proposal, Seen};
 use serde::Serialize;
-use status::model::{NodeReadiness, ReadyState, Resource, ResourceRole, Time};
+use status::model::{NodeReadiness, ReadyState, Resource, Time};
 
 use super::list::options;
 use crate::output::{Fail, print_best_effort};
@@ -20,7 +21,6 @@ use crate::work::{Console, await_join, confirm, failed, read_cib, watch};
 
 const SLOW_START: &str =
     "If the application only needs longer to start, set TimeoutStartSec in its unit.";
-const STOP_TIMEOUT_S: i64 = 3600;
 /// A check's interval and timeout, as `add` sets them.
 const CHECK_S: i64 = 15;
 
@@ -111,13 +111,14 @@ impl Work<'_> {
     }
 
     fn commit(&mut self, proposal: &Proposal) -> Result<(), Fail> {
-        self.report.change =
+        let Written { number, deletion } =
             plans::commit::write(&self.host, read_cib(&self.host.0)?.into(), proposal)?;
-        self.report.changed |= self.report.change.is_some();
-        self.report
-            .change
-            .iter()
-            .for_each(|it| self.console.line(&format!("Committed as change {it}.")));
+        number.iter().for_each(|it| self.console.line(&format!("Committed as change {it}.")));
+        self.report.change = number;
+        if let Some(deletion) = &deletion {
+            deletion.follow(&mut watch(&self.host.0)?, &mut |what| self.console.waiting(what))?;
+        }
+        self.report.changed = number.is_some() || deletion.is_some();
         Ok(())
     }
 
@@ -218,15 +219,18 @@ impl Work<'_> {
                 lines(&lost),
             ]
             .concat(),
+            Verdict::Abandoned(why) => {
+                self.report.changed = false;
+                vec![why]
+            }
             Verdict::Replaced => vec![trial::REPLACED.into()],
         };
         problems.extend(tasks.iter().filter_map(Task::failure));
         if problems.is_empty() { Ok(()) } else { Err(failed(problems.join("\n"))) }
     }
 
-    /// The service stops first, because the cluster would stop deleted resources without their order.
     fn remove(&mut self) -> Result<End, Fail> {
-        let (name, mut watch) = (self.name, watch(&self.host.0)?);
+        let (name, watch) = (self.name, watch(&self.host.0)?);
         match watch.seen.model.resource(name) {
             None => {
                 let near =
@@ -246,29 +250,17 @@ impl Work<'_> {
             }
             Some(_) => {}
         }
-        let stop = self.propose(Op::Stop { resource: name.into() })?;
+        let proposal = self.propose(Op::Delete { objects: vec![name.into()] })?;
         let changes =
             vec![format!("delete {name} with its members and constraints, once it has stopped")];
-        let plan = self.report.plan.insert(Plan { changes, ..stop.plan.clone() });
+        let plan = self.report.plan.insert(Plan { changes, ..proposal.plan.clone() });
         plan.warnings
             .push("Units stay installed, and disabled at boot. No data is deleted.".into());
         self.console.plan(plan);
         if !self.may_continue(&format!("Stop and delete {name}?"))? {
             return Ok(End::Planned);
         }
-        self.commit(&stop)?;
-        let deadline = Time::now().s() + STOP_TIMEOUT_S;
-        let is_stopping =
-            |it: &Resource| it.wanted == ResourceRole::Stopped && !it.instances.is_empty();
-        watch.update()?;
-        while watch.seen.model.resource(name).is_some_and(is_stopping)
-            && !watch.seen.is_idle_for(plans::jobs::QUIET * 5)
-            && watch.seen.now.s() < deadline
-        {
-            self.console.waiting(&format!("{name} to stop"));
-            watch.update()?;
-        }
-        self.commit(&self.propose(Op::Delete { objects: vec![name.into()] })?)?;
+        self.commit(&proposal)?;
         self.console.line(&format!("{name} is removed."));
         Ok(End::Applied)
     }

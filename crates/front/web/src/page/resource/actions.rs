@@ -107,7 +107,7 @@ fn offers(context: Context<'_>, resource: &Resource, extras: &Extras<'_>) -> Vec
     if resource.managed {
         all.push(offer(Verb::Unmanage, "Unmanage", "Leaves it as it is, even if it fails."));
     }
-    all.push(offer(Verb::Delete, "Delete", "Removes it from the cluster. Stop it first."));
+    all.push(offer(Verb::Delete, "Delete", "Stops it, and removes it from the cluster."));
     let events = Target::View(url::of("/events", "resource", id));
     all.push(Offer::new(events, "Events", "Lists its starts, stops and failures."));
     all
