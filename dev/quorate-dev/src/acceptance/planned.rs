@@ -109,10 +109,12 @@ primitive db ocf:quorate:Script params start=\"touch /run/lab/db\" \
     op stop timeout=300s
 group data disk db
 ";
-/// A role may stop any resource, but delete none.
+/// ann may stop any resource, but delete none. bob may delete one, but store no job.
 const OPERATOR: &str = "\
 role operator read xpath:/cib write xpath://meta_attributes
 acl_target ann operator
+role limited deny xpath://tags write xpath:/cib
+acl_target bob limited
 property enable-acl=true
 ";
 
@@ -143,7 +145,13 @@ fn deletions(runner: &mut Runner) -> io::Result<()> {
     runner.step("  an operator cannot remove it", 1, line).has(&["do not allow"]).fails().check();
     let line = "CIB_user=ann quorate service add x --unit cron --plan";
     runner.step("    nor ask the nodes", 1, line).has(&["do not allow"]).fails().check();
-    runner.step("    it still runs", 1, &format!("{RUNS} && quorate undo")).check();
+    runner.step("    it still runs", 1, RUNS).check();
+    let line = format!(
+        "CIB_user=bob quorate service remove data --yes && {IS_GONE} && quorate undo && {RUNS}"
+    );
+    runner.step("  a user who may store no job removes it", 1, &line).check();
+    let line = "quorate undo --plan && crm configure property enable-acl=false";
+    runner.step("  an undo has a plan", 1, line).has(&["Stop*db"]).check();
     let killed = "rm /run/lab/gate; quorate service remove data --yes >/run/lab/out & \
                   until grep -q -e Waiting -e removed /run/lab/out; do sleep 0.1; done; kill $!";
     let line = format!("{killed}; quorate jobs cancel deletion && touch /run/lab/gate && {RUNS}");
