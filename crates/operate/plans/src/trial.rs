@@ -204,6 +204,9 @@ impl Trial {
         {
             return wait(format!("the agent of {id} to allow a promotion"));
         }
+        if let Some(node) = judge.awaited_node().filter(|_| is_checking && !is_late) {
+            return Step::Wait(format!("Pacemaker to be online on {node}"));
+        }
         // Without a failure, an agent may still set the attribute that a service waits for.
         let grace = if judge.failed.is_empty() { settle.min(PROMOTION_WAIT) } else { QUIET };
         if is_checking

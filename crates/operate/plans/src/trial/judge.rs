@@ -11,7 +11,7 @@ use cib::history::Entry;
 use cib::merge;
 use scheduler::whatif::{Placement, Settled};
 use status::jobs::Job;
-use status::model::{Failure, Resource, ResourceState};
+use status::model::{Failure, NodeState, Resource, ResourceState};
 use xml::Element;
 
 use super::Trial;
@@ -122,6 +122,13 @@ impl<'a> Judge<'a> {
                 && now.is_down_compared_with(expected)
         };
         self.lost.iter().find(waits).map(|it| it.1.id.as_str())
+    }
+
+    /// A node whose Pacemaker has yet to start, while a new service waits for its probes there.
+    pub fn awaited_node(&self) -> Option<&'a str> {
+        let waits = self.lost.iter().any(|it| self.trial.added.contains(&it.1.id));
+        let node = self.seen.model.nodes.iter().find(|it| it.state == NodeState::Joining)?;
+        (waits && self.failed.is_empty()).then_some(&node.name)
     }
 
     /// Whether the DC has yet to start an affected service.

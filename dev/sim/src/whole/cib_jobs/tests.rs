@@ -100,6 +100,10 @@ fn pair() -> Mix {
     Mix { fencing: Fencing::PowerEach(500), ..Mix::plain(2) }
 }
 
+fn with_witness() -> Mix {
+    Mix { votes: Votes::Ffsplit, fencing: Fencing::Watchdog, ..Mix::plain(2) }
+}
+
 #[test]
 fn each_job_ends_without_its_command() {
     JOBS.into_iter().for_each(|job| interrupt(pair(), job, 1, &[]));
@@ -118,6 +122,11 @@ fn a_revert_survives_a_power_cut_after_each_step() {
 #[test]
 fn a_deletion_survives_a_power_cut_during_its_stops() {
     [[0], [1]].iter().for_each(|off| interrupt(pair(), JOBS[8], 1, off));
+}
+
+#[test]
+fn a_new_service_survives_a_power_cut_before_its_start() {
+    interrupt(with_witness(), JOBS[5], 1, &[0]);
 }
 
 /// n1 has missed a change. It has quorum while Pacemaker is stopped on n2 for this long.
@@ -156,8 +165,7 @@ fn a_job_does_not_wait_for_a_node_that_stays_stopped() {
 #[test]
 #[ignore = "long"]
 fn long_jobs_survive_each_interruption() {
-    let with_witness = Mix { votes: Votes::Ffsplit, fencing: Fencing::Watchdog, ..Mix::plain(2) };
-    for mix in [pair(), Mix::plain(3), with_witness] {
+    for mix in [pair(), Mix::plain(3), with_witness()] {
         JOBS.into_iter().for_each(|job| interrupt_each_step(mix, job));
     }
 }
