@@ -49,6 +49,8 @@ fn add_text(parent: &mut Element, random: &mut StdRng) {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Device {
     pub id: String,
+    /// The fencer treats some agents specially. The simulated agent is the same for all.
+    pub agent: &'static str,
     /// The indexes of the hosts that it can fence. Empty means all hosts.
     pub targets: Vec<usize>,
     /// Parameters of the simulated agent (listed in `power.rs`) and of the fencer (`pcmk_…`).
@@ -58,7 +60,7 @@ pub struct Device {
 impl Device {
     /// A working device for all hosts.
     pub fn new(id: &str) -> Device {
-        Device { id: id.to_owned(), targets: Vec::new(), params: Vec::new() }
+        Device { id: id.to_owned(), agent: "fence_sim", targets: Vec::new(), params: Vec::new() }
     }
 
     #[must_use]
@@ -177,7 +179,8 @@ impl Fencing {
             let mut parameters = vec![("ip", device.id.as_str()), ("pcmk_host_list", &names)];
             parameters.extend(device.params.iter().map(|(name, value)| (*name, value.as_str())));
             let monitor = ["monitor 60s 20s"];
-            all.push(primitive(&device.id, "stonith::fence_sim", &parameters, &[], &monitor));
+            let agent = format!("stonith::{}", device.agent);
+            all.push(primitive(&device.id, &agent, &parameters, &[], &monitor));
         }
         if self.has_remote {
             let (parameters, meta) = ([("reconnect_interval", "15s")], [("allow-migrate", "true")]);

@@ -217,7 +217,7 @@ impl Mix {
                 })
                 .collect(),
             Fencing::SbdDisk => vec![
-                Device::new("f")
+                Device { agent: "fence_sbd", ..Device::new("f") }
                     .with("answers", timeouts::reset_wait_s(timeouts.watchdog_s) * 1000),
             ],
         };
