@@ -21,7 +21,8 @@ use xml::Element;
 use crate::error::{Error, ErrorKind, Result};
 use crate::relocation::Relocation;
 use crate::service::{self, Adoption, Parts};
-use status::secrets::{HIDDEN, Secrets};
+use base::secrets::{HIDDEN, has_mask, is_mask_of};
+use status::secrets::Secrets;
 
 /// The client name for edits of the copy.
 const NAME_MAX: usize = 256;
@@ -47,6 +48,18 @@ pub(crate) struct Draft<'a> {
 
 fn refused(why: impl ToString) -> Error {
     Error::new(ErrorKind::Refused, why.to_string())
+}
+
+/// A value with a mask keeps the current value. Storing it would overwrite the secret.
+fn require_mask_of(name: &str, mask: &str, current: Option<String>) -> Result<()> {
+    let detail = match current {
+        Some(current) if is_mask_of(mask, &current) => return Ok(()),
+        Some(_) => {
+            format!("{name} has changed, but still contains {HIDDEN}. Enter the real secret.")
+        }
+        None => format!("{HIDDEN} keeps the current value, but {name} is not set. Enter a value."),
+    };
+    Err(Error::invalid("/value", detail))
 }
 
 impl Draft<'_> {
@@ -418,28 +431,23 @@ impl Draft<'_> {
             return Err(Error::invalid("/name", detail));
         }
         require_storable("/value", value.unwrap_or_default())?;
-        let masked = || {
-            Error::invalid(
-                "/value",
-                format!("{HIDDEN} keeps the current value, but {name} is not set. Enter a value."),
-            )
-        };
+        let mask = value.filter(|it| has_mask(it));
         match (resource, node, section) {
             (Some(_), Some(_), _) => {
                 Err(Error::invalid("/node", "Name a resource or a node, not both."))
             }
             (None, _, Some(_)) => Err(Error::invalid("/section", "`section` requires `resource`.")),
-            (None, ..) if value == Some(HIDDEN) => {
-                self.has_pair(node, name)?.then_some(()).ok_or_else(masked)
-            }
-            (None, ..) => self.set_pair(node, name, value),
+            (None, ..) => match mask {
+                Some(mask) => require_mask_of(name, mask, self.pair_value(node, name)?),
+                None => self.set_pair(node, name, value),
+            },
             (Some(resource), ..) => {
                 let kind = if section == Some(Section::Meta) { Kind::Meta } else { Kind::Instance };
                 let target = match kind {
                     Kind::Instance => self.primitive_of(resource),
                     _ => resource.to_owned(),
                 };
-                if value != Some(HIDDEN) {
+                let Some(mask) = mask else {
                     let (name, value) = (name.to_owned(), value.map(str::to_owned));
                     let resource = Some(target);
                     return self.edit_resource(&Op::Set {
@@ -449,11 +457,11 @@ impl Draft<'_> {
                         name,
                         value,
                     });
-                }
+                };
                 let parameter = Parameter { resource: &target, kind, name, ..Parameter::default() };
-                let mut is_missing = false;
-                self.edit(|it| params::get(it, &parameter).map(|it| is_missing = it.is_none()))?;
-                if is_missing { Err(masked()) } else { Ok(()) }
+                let mut current = None;
+                self.edit(|it| params::get(it, &parameter).map(|it| current = it))?;
+                require_mask_of(name, mask, current)
             }
         }
     }
@@ -478,16 +486,17 @@ impl Draft<'_> {
         (Source::in_memory(self.unvalidated().into()), section, selector)
     }
 
-    fn has_pair(&self, node: Option<&str>, name: &str) -> Result<bool> {
+    fn pair_value(&self, node: Option<&str>, name: &str) -> Result<Option<String>> {
         let (mut source, section, selector) = self.pairs(node, name);
-        Ok(!nvpairs::find(&mut source, &section, &selector).map_err(refused)?.is_empty())
+        let found = nvpairs::find(&mut source, &section, &selector).map_err(refused)?;
+        Ok(found.into_iter().next().map(|it| it.value))
     }
 
     fn set_pair(&mut self, node: Option<&str>, name: &str, value: Option<&str>) -> Result<()> {
         let (mut source, section, selector) = self.pairs(node, name);
         let done: std::result::Result<(), AttributeError> = match value {
             Some(value) => nvpairs::set(&mut source, &section, &selector, value, 0),
-            None if !self.has_pair(node, name)? => return Ok(()),
+            None if self.pair_value(node, name)?.is_none() => return Ok(()),
             None => nvpairs::delete(&mut source, &section, &selector).map(drop),
         };
         done.map_err(refused)?;

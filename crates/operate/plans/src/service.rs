@@ -61,7 +61,7 @@ pub(crate) fn plan(
     force: Force,
     adoption: &mut Option<Adoption>,
 ) -> Result<(Element, Vec<String>)> {
-    let parts = parts.parsed()?;
+    let parts = parts.unmasked(Parts::of(&seen.cib, name).unwrap_or_default())?.parsed()?;
     if Parts::of(&seen.cib, name).as_ref() == Some(&parts) {
         return Ok((seen.cib.clone(), Vec::new()));
     }

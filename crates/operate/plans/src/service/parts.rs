@@ -2,6 +2,7 @@
 
 use agents::builtin::{self, HEALTH_CHECK, Params, address_in};
 use agents::systemd::{agent_name, unit_name};
+use base::secrets::{has_mask, is_mask_of};
 use cib::document::primitives;
 use serde::{Deserialize, Serialize};
 use xml::Element;
@@ -126,6 +127,27 @@ pub fn group_of<'a>(cib: &'a Element, name: &str) -> Option<&'a Element> {
 }
 
 impl Parts {
+    /// Replaces a check or command that is sent back with masked secrets by the `stored` one.
+    ///
+    /// # Errors
+    /// A text has a mask, but differs from the stored one elsewhere.
+    pub(super) fn unmasked(self, stored: Parts) -> Result<Parts> {
+        let unmask = |field: &str, given: Option<String>, real: Option<String>| match given {
+            Some(shown) if has_mask(&shown) => {
+                real.filter(|it| is_mask_of(&shown, it)).map(Some).ok_or_else(|| {
+                    Error::invalid(field, format!("`{shown}` contains a masked secret."))
+                        .with_help("Enter its real value.")
+                })
+            }
+            given => Ok(given),
+        };
+        Ok(Parts {
+            check: unmask("/check", self.check, stored.check)?,
+            ready_command: unmask("/ready_command", self.ready_command, stored.ready_command)?,
+            ..self
+        })
+    }
+
     /// The parts of any group. Other members, and a second file system or check, are left out.
     pub fn of(cib: &Element, name: &str) -> Option<Parts> {
         group_of(cib, name).map(Parts::within)

@@ -2,7 +2,6 @@
 
 use maud::html;
 use plans::service::Parts;
-use status::secrets::HIDDEN;
 use xml::Element;
 
 use super::{Form, Input};
@@ -95,11 +94,6 @@ pub fn operations(input: &Input<'_>) -> Result<Vec<Op>> {
         // The operation would redefine a service that has this name.
         None => input.new_id()?,
     };
-    // Unlike a loaded definition, this operation would store the mask.
-    if let Some((field, _)) = input.fields.0.iter().find(|it| it.1.contains(HIDDEN)) {
-        let detail = format!("The field `{field:.100}` contains a masked secret.");
-        return Err(Error::invalid(field, detail).with_help("Enter its real value."));
-    }
     let one = |name| input.fields.get(name).map(str::to_owned);
     let several = |name, separators: &[char]| {
         let all = input.fields.get(name).unwrap_or_default().split(separators).map(str::trim);
