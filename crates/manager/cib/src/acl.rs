@@ -174,8 +174,9 @@ fn marks(cib: &Element, entries: &[(Kind, String)]) -> MarkedPaths {
     marked
 }
 
-/// A change on trial stores the old and new objects here, as text that no permission can select.
+/// A trial or a deletion stores the old and new objects here, as text that no permission can select.
 const TRIAL_STATE: &str = "/cib/configuration/alerts/alert[@id='quorate-job-trial']/*/nvpair[@name='password_state']\
+     |/cib/configuration/alerts/alert[@id='quorate-job-deletion']/*/nvpair[@name='password_state']\
      |/cib/status/quorate_jobs/job/nvpair[@name='password_state']";
 
 /// A `deny` that matches nothing now may have matched an object before it was changed.

@@ -30,6 +30,7 @@ pub enum Kind {
     Turn,
     Move,
     Trial,
+    Deletion,
     Units,
     Test,
 }
@@ -44,13 +45,15 @@ pub enum Needs {
 }
 
 impl Kind {
-    const ALL: [Kind; 5] = [Kind::Turn, Kind::Move, Kind::Trial, Kind::Units, Kind::Test];
+    const ALL: [Kind; 6] =
+        [Kind::Turn, Kind::Move, Kind::Trial, Kind::Deletion, Kind::Units, Kind::Test];
 
     pub const fn name(self) -> &'static str {
         match self {
             Kind::Turn => "turn",
             Kind::Move => "move",
             Kind::Trial => "trial",
+            Kind::Deletion => "deletion",
             Kind::Units => "units",
             Kind::Test => "test",
         }
@@ -60,7 +63,7 @@ impl Kind {
         match self {
             Kind::Turn => Needs::Sections(&["nodes"]),
             Kind::Move => Needs::Sections(&["constraints"]),
-            Kind::Trial => Needs::ChangedSections,
+            Kind::Trial | Kind::Deletion => Needs::ChangedSections,
             Kind::Units => Needs::Sections(&["resources"]),
             Kind::Test => Needs::Sections(&["constraints", "resources"]),
         }

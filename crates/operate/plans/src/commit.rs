@@ -91,10 +91,15 @@ pub fn stop_first(
     deletion.store_as(&mut with_job, &host.owner(), seen.now);
     // As an alert, the job would show its passwords to the users of an older node.
     let is_private = !cib::acl::is_enabled(real) || cib::jobs::differ(real, &with_job);
-    // Roles may allow the change, but not its job. The caller then performs all steps.
+    // Roles may allow the change, but not its job, which needs each changed section completely.
+    // The caller then performs all steps.
+    let mut changed_with_job = wanted.clone();
+    deletion.store_as(&mut changed_with_job, &host.owner(), seen.now);
+    let is_allowed = |cib| require_permission(host, (real, cib)).is_ok();
     let is_stored = Deletion::of(real) == Ok(None)
         && is_private
-        && require_permission(host, (real, &with_job)).is_ok();
+        && is_allowed(&with_job)
+        && (!cib::acl::is_enabled(real) || is_allowed(&changed_with_job));
     let number = store(host, real, (real, if is_stored { &with_job } else { &marked }))?;
     Ok(Written { number, deletion: Some(Begun { deletion, is_stored }) })
 }

@@ -19,7 +19,7 @@ use crate::stops::Stops;
 pub struct Deletion(Deferred);
 
 impl Job for Deletion {
-    const NAME: &str = "deletion";
+    const KIND: cib::jobs::Kind = cib::jobs::Kind::Deletion;
     // The tools of all releases mask a value whose name begins with `passw`.
     const ATTRIBUTE: &str = "password_state";
 

@@ -73,7 +73,7 @@ pub struct FailoverTest {
 }
 
 impl Job for FailoverTest {
-    const NAME: &str = "test";
+    const KIND: cib::jobs::Kind = cib::jobs::Kind::Test;
 
     fn stuck_at(&self) -> Option<Time> {
         Some(after(self.since, self.limit_s()))

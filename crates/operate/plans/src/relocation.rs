@@ -23,7 +23,7 @@ pub struct Relocation {
 }
 
 impl Job for Relocation {
-    const NAME: &str = "move";
+    const KIND: cib::jobs::Kind = cib::jobs::Kind::Move;
 
     fn stuck_at(&self) -> Option<Time> {
         Some(after(self.deadline, OVERDUE_S))

@@ -106,7 +106,7 @@ pub struct Trial {
 }
 
 impl Job for Trial {
-    const NAME: &str = "trial";
+    const KIND: cib::jobs::Kind = cib::jobs::Kind::Trial;
     // The tools of all releases mask a value whose name begins with `passw`.
     const ATTRIBUTE: &str = "password_state";
 

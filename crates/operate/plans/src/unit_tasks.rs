@@ -105,7 +105,7 @@ pub struct UnitTasks {
 }
 
 impl Job for UnitTasks {
-    const NAME: &str = "units";
+    const KIND: cib::jobs::Kind = cib::jobs::Kind::Units;
 
     fn stuck_at(&self) -> Option<Time> {
         self.deadline.map(|it| after(it, OVERDUE_S))

@@ -42,7 +42,8 @@ impl std::fmt::Display for Unreadable {
 
 /// A cluster has at most one job of each type.
 pub trait Job: Serialize + DeserializeOwned {
-    const NAME: &str;
+    const KIND: cib::jobs::Kind;
+    const NAME: &str = Self::KIND.name();
     /// The attribute that holds the job as JSON.
     const ATTRIBUTE: &str = "state";
 
@@ -133,7 +134,7 @@ fn entry<'a>(cib: &'a Element, id: &str) -> Option<&'a Element> {
 }
 
 fn id_of<J: Job>() -> String {
-    format!("{PREFIX}{}", J::NAME)
+    J::KIND.id()
 }
 
 /// An alert comes first: a command of release 0.3.0 may have written it later.

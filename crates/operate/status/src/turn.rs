@@ -113,7 +113,7 @@ pub struct Turn {
 }
 
 impl Job for Turn {
-    const NAME: &str = "turn";
+    const KIND: cib::jobs::Kind = cib::jobs::Kind::Turn;
 
     fn summary(&self) -> String {
         format!("{} has the turn: {}.", self.node, self.activity())

@@ -109,12 +109,17 @@ primitive db ocf:quorate:Script params start=\"touch /run/lab/db\" \
     op stop timeout=300s
 group data disk db
 ";
-/// ann may stop any resource, but delete none. bob may delete one, but store no job.
+/// ann may stop any resource, but delete none. bob may delete one, but store no job. eve may
+/// also write the only constraint of the group, but not the other constraints.
 const OPERATOR: &str = "\
 role operator read xpath:/cib write xpath://meta_attributes
 acl_target ann operator
 role limited deny xpath://tags write xpath:/cib
 acl_target bob limited
+role owner read xpath:/cib write xpath://resources write xpath://rsc_location[@rsc='data']
+acl_target eve owner
+role everything write xpath:/cib
+acl_target all everything
 property enable-acl=true
 ";
 
@@ -150,6 +155,16 @@ fn deletions(runner: &mut Runner) -> io::Result<()> {
         "CIB_user=bob quorate service remove data --yes && {IS_GONE} && quorate undo && {RUNS}"
     );
     runner.step("  a user who may store no job removes it", 1, &line).check();
+    let line = format!(
+        "crm configure location data-home data 0: pacemaker01 && \
+         CIB_user=eve quorate service remove data --yes && {IS_GONE} && quorate undo && {RUNS} && \
+         crm configure delete data-home"
+    );
+    runner.step("  so does a user who may write a part of the constraints", 1, &line).check();
+    let line = format!(
+        "CIB_user=all quorate service remove data --yes && {IS_GONE} && quorate undo && {RUNS}"
+    );
+    runner.step("  so does a user who may store the job", 1, &line).check();
     let line = "quorate undo --plan && crm configure property enable-acl=false";
     runner.step("  an undo has a plan", 1, line).has(&["Stop*db"]).check();
     let killed = "rm /run/lab/gate; quorate service remove data --yes >/run/lab/out & \

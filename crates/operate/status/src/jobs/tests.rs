@@ -89,7 +89,7 @@ fn a_step_changes_only_the_sections_of_its_job() {
 struct Move;
 
 impl Job for Move {
-    const NAME: &str = "move";
+    const KIND: cib::jobs::Kind = cib::jobs::Kind::Move;
 
     fn summary(&self) -> String {
         "It moves.".into()
