@@ -5,12 +5,10 @@
 //!
 //! Source: systemd.unit(5), systemd.generator(7), bootup(7).
 
-mod links;
 #[cfg(test)]
 mod tests;
 
 use std::collections::BTreeSet;
-use std::path::PathBuf;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -18,8 +16,8 @@ use programs::Program;
 
 use crate::unit::Definition;
 use crate::units::Units;
-use links::Link;
-pub(crate) use links::Links;
+pub use crate::units::links::Cause;
+use crate::units::links::{Link, Links};
 
 /// A node reaches these before it starts the cluster, whatever its default target is.
 const REACHED: [&str; 3] = ["sysinit.target", "basic.target", "multi-user.target"];
@@ -33,21 +31,6 @@ pub struct Start {
     /// The unit that starts `unit`, and starts at boot itself.
     pub by: String,
     pub cause: Cause,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Cause {
-    /// A link as `systemctl enable` creates it.
-    Link(PathBuf),
-    /// The links of the runlevels to an init script.
-    InitScript,
-    /// A link of a package or a generator, which would return. A link to /dev/null at `mask`
-    /// overrides it.
-    ForeignLink { mask: PathBuf },
-    /// `by` is a socket that the unit may need, and that a start of the unit would not start.
-    Socket,
-    /// A setting in a unit file.
-    Dependency,
 }
 
 impl Start {

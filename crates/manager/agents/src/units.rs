@@ -1,5 +1,7 @@
 //! Asks systemd about its units, each only once.
 
+pub(crate) mod links;
+
 use std::cell::{OnceCell, RefCell};
 use std::collections::BTreeMap;
 use std::rc::Rc;
@@ -7,8 +9,8 @@ use std::rc::Rc;
 use base::paths::{SYSTEMD, UNITS};
 use dbus::CallError;
 
-use crate::boot::Links;
 use crate::unit::{Definition, Definitions};
+use links::Links;
 
 pub struct Units {
     systemd: RefCell<Result<Definitions, String>>,

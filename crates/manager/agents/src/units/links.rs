@@ -4,12 +4,27 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use super::Cause;
 use crate::unit::Definition;
+
+/// Why one unit starts another.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Cause {
+    /// A link as `systemctl enable` creates it.
+    Link(PathBuf),
+    /// The links of the runlevels to an init script.
+    InitScript,
+    /// A link of a package or a generator, which would return. A link to /dev/null at `mask`
+    /// overrides it.
+    ForeignLink { mask: PathBuf },
+    /// `by` is a socket that the unit may need, and that a start of the unit would not start.
+    Socket,
+    /// A setting in a unit file.
+    Dependency,
+}
 
 const ENDINGS: [&str; 3] = ["wants", "requires", "upholds"];
 
-pub(super) struct Link {
+pub(crate) struct Link {
     /// The unit that the folder is named after. It may be an alias.
     pub owner: String,
     pub cause: Cause,
@@ -51,7 +66,7 @@ impl Links {
     }
 
     /// The links to any name of the unit, without those that are masked.
-    pub(super) fn to(&self, unit: &Definition) -> Vec<Link> {
+    pub(crate) fn to(&self, unit: &Definition) -> Vec<Link> {
         let (mut found, mut masked) = (Vec::new(), BTreeSet::new());
         for (folder, origin) in &self.folders {
             let (Some(folder_name), Some(owner)) = (folder.file_name(), folder.file_stem()) else {
