@@ -84,8 +84,8 @@ fn is_option(option: &str, before: &str, name: &str) -> bool {
     before.ends_with(' ')
         && match option {
             "-p" => name.starts_with(option),
-            // As in `-fsu`.
-            "-u" => name.starts_with('-') && !name.starts_with("--") && name.ends_with('u'),
+            // As in `-fsu USER:PASSWORD` and `-fsuUSER:PASSWORD`.
+            "-u" => name.starts_with('-') && !name.starts_with("--") && name.contains('u'),
             _ => name == option,
         }
 }
@@ -96,6 +96,10 @@ fn password_after<'a>(option: &str, from: &'a str, rest: &'a str) -> Option<&'a 
     match option {
         "-p" => from.strip_prefix(option).map(first_word),
         "-a" => Some(next),
+        "-u" => {
+            let login = first_word(from.split_once('u')?.1.trim_start_matches(' '));
+            Some(login.split_once(':')?.1)
+        }
         _ => Some(next.split_once(':')?.1),
     }
 }
@@ -178,6 +182,8 @@ mod tests {
             "https://:443/?token=hunter2&page=1",
             "/usr/bin/curl -fsu shop:hunter2 http://localhost/",
             "curl --user='shop:hunter2' -H 'Authorization: Basic hunter2' localhost",
+            "curl -fs -uadmin:hunter2 http://localhost/",
+            "curl -fsu'a@b:hunter2' http://localhost/",
             "mysqladmin -uroot -phunter2 ping",
             "mariadb -p'hunter2' -e 'select 1'",
             "redis-cli -a hunter2 ping",
