@@ -7,6 +7,7 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use agents::builtin::Endpoint;
+use base::secrets::is_mask_of;
 use member::{Answer, Cluster, Question};
 use plans::Seen;
 
@@ -24,8 +25,17 @@ pub(super) type Check = BTreeMap<String, String>;
 pub(super) fn check_of(seen: &Seen, id: &str) -> Result<Check, String> {
     let mut checks = seen.services().filter(|it| it.is_health_check());
     let check = checks.find(|it| it.group.as_deref() == Some(id)).ok_or("it has no check")?;
-    match Endpoint::of(&check.parameters.iter().collect()) {
-        Ok(Some(it)) if it.is_shared() => Ok(check.parameters.clone()),
+    let mut parameters = check.parameters.clone();
+    // The model masks a token in the URL.
+    let stored = seen.cib.at(&["configuration", "resources"]).into_iter();
+    let stored = stored.filter_map(|it| it.find_id(&check.id)).flat_map(xml::Element::descendants);
+    for (name, real) in stored.filter_map(|it| it.get("name").zip(it.get("value"))) {
+        if let Some(shown) = parameters.get_mut(name).filter(|it| is_mask_of(it, real)) {
+            real.clone_into(shown);
+        }
+    }
+    match Endpoint::of(&parameters.iter().collect()) {
+        Ok(Some(it)) if it.is_shared() => Ok(parameters),
         _ => Err("its check works only on the active node".into()),
     }
 }
