@@ -110,13 +110,13 @@ primitive db ocf:quorate:Script params start=\"touch /run/lab/db\" \
 group data disk db
 ";
 /// ann may stop any resource, but delete none. bob may delete one, but store no job. eve may
-/// also write the only constraint of the group, but not the other constraints.
+/// write the resources, but only some of the constraints.
 const OPERATOR: &str = "\
 role operator read xpath:/cib write xpath://meta_attributes
 acl_target ann operator
 role limited deny xpath://tags write xpath:/cib
 acl_target bob limited
-role owner read xpath:/cib write xpath://resources write xpath://rsc_location[@rsc='data']
+role owner read xpath:/cib write xpath://resources write xpath://rsc_location
 acl_target eve owner
 role everything write xpath:/cib
 acl_target all everything
