@@ -103,6 +103,8 @@ host_paths! {
     SYSTEMD = "/run/systemd/system";
     /// Local systemd units.
     UNITS = "/etc/systemd/system";
+    /// Local systemd units whose links do not count as enabling them.
+    INSTALLED_UNITS = "/usr/local/lib/systemd/system";
 
     /// Corosync's configuration.
     COROSYNC_CONF = "/etc/corosync/corosync.conf";

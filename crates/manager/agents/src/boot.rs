@@ -136,10 +136,35 @@ pub fn starts(units: &Units, name: &str, disabled: &[String]) -> Result<Vec<Star
 /// Whether `systemctl disable` would remove a name by which systemd finds the unit.
 pub fn is_known_by_link(unit: &Definition) -> bool {
     let file = unit.file.rsplit('/').next().unwrap_or_default();
-    unit.names.len() > 1
-        || [&base::paths::UNITS, &base::paths::SYSTEMD].iter().any(|folder| {
-            [&*unit.id, file].iter().any(|name| folder.path().join(name).is_symlink())
-        })
+    let names = || unit.names.iter().map(String::as_str).chain([&*unit.id, file]);
+    // The alias of an instance may be a link for its template.
+    unit.id.contains('@') && unit.names.len() > 1
+        || [&base::paths::UNITS, &base::paths::SYSTEMD]
+            .iter()
+            .any(|folder| names().any(|name| folder.path().join(name).is_symlink()))
+}
+
+/// The aliases that `systemctl enable` has created for a package's unit. They alone make
+/// `systemctl is-enabled` true, so an update of the package would start the unit on every node.
+pub fn enabling_aliases(unit: &Definition) -> Vec<&str> {
+    let is_link = |name: &str| base::paths::UNITS.path().join(name).is_symlink();
+    let is_packaged = ["/usr/lib/", "/lib/"].iter().any(|it| unit.file.starts_with(it));
+    let aliases = unit.names.iter().map(String::as_str).filter(|it| *it != unit.id);
+    aliases.filter(|it| unit.is_enabled && is_packaged && is_link(it)).collect()
+}
+
+/// Moves the link to a folder in which it only names the unit.
+fn move_alias(unit: &Definition, alias: &str) -> Result<(), String> {
+    let folder = base::paths::INSTALLED_UNITS.path();
+    let (old, new) = (base::paths::UNITS.path().join(alias), folder.join(alias));
+    let moved = || {
+        std::fs::create_dir_all(folder)?;
+        if !new.read_link().is_ok_and(|it| it.as_os_str() == &*unit.file) {
+            std::os::unix::fs::symlink(&unit.file, &new)?;
+        }
+        std::fs::remove_file(&old)
+    };
+    moved().map_err(|error| format!("cannot move {} to {}: {error}", old.display(), new.display()))
 }
 
 fn systemctl(args: &[&str]) -> Result<(), String> {
@@ -149,7 +174,8 @@ fn systemctl(args: &[&str]) -> Result<(), String> {
 
 /// Removes the [removable](Start::is_removable) starts of a unit. It also stops the sockets, timers
 /// and path units among them, which could start the unit until the next boot. It leaves those
-/// in `managed`, the units of the cluster's resources, running.
+/// in `managed`, the units of the cluster's resources, running. The [`enabling_aliases`] remain
+/// names of the unit, but no longer enable it.
 ///
 /// # Errors
 /// A step has failed, or has had no effect.
@@ -166,6 +192,7 @@ pub fn disable(name: &str, managed: &[String]) -> Result<(), String> {
         }
     }
     let unit = units.get(name)?;
+    enabling_aliases(&unit).into_iter().try_for_each(|alias| move_alias(&unit, alias))?;
     // Debian's package scripts start a service whose runlevels have links, even if it has a unit.
     let script =
         unit.id.strip_suffix(".service").map(|it| base::paths::INIT_SCRIPTS.path().join(it));

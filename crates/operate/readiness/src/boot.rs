@@ -73,5 +73,6 @@ pub(crate) fn takeover(units: &Units, name: &str, new: &[String]) -> (bool, Vec<
         }),
         false => Some(Fails.note(text(units, name, it))),
     };
-    (all.iter().any(Start::is_removable), all.iter().filter_map(note).collect())
+    let has_aliases = units.get(name).is_ok_and(|it| !boot::enabling_aliases(&it).is_empty());
+    (has_aliases || all.iter().any(Start::is_removable), all.iter().filter_map(note).collect())
 }

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use agents::AgentDirs;
 use agents::builtin::{Endpoint, HEALTH_CHECK, Network, address_in};
+use agents::class::Class;
 use agents::systemd::unit_name;
 use agents::unit::Definition;
 use agents::units::Units;
@@ -20,6 +21,7 @@ use crate::{Resource, addresses, boot, host, resources};
 
 /// Replaces a timeout of infinity.
 const UNLIMITED_S: u32 = 1200;
+const LOOKUP_TIMEOUT: Duration = Duration::from_secs(10);
 
 pub(crate) fn answers(round: &mut Round) -> BTreeMap<String, Survey> {
     let all = questions(&mut round.attrd).into_iter();
@@ -63,9 +65,12 @@ fn answer(round: &Round, question: &Question) -> Option<Survey> {
     let absent = all.iter().filter(|it| new_address(it).is_some_and(|it| !network.has(it)));
     survey.refusals.extend(absent.filter_map(|it| addresses::configured(it, &network)));
     let checks = all.iter().filter(|it| is_member(it) && it.kind() == HEALTH_CHECK);
-    survey
-        .refusals
-        .extend(checks.filter_map(|it| asks_this_node(it, &parts, &round.node, &network)));
+    for check in checks {
+        survey.refusals.extend(asks_this_node(check, &parts, &round.node, &network));
+        if let Some(note) = (old.check != parts.check).then(|| unknown_host(check)).flatten() {
+            survey.found.resources.entry(check.id().into()).or_default().push(note);
+        }
+    }
     let [was, mount] = [&old, &question.parts].map(|it| Mount::parse(it.mount.as_ref()?));
     let mut members = all.iter().filter(|it| is_member(it));
     if let Some(mount) = mount.filter(|_| was != mount) {
@@ -81,6 +86,7 @@ fn answer(round: &Round, question: &Question) -> Option<Survey> {
     let new = Vec::from_iter(survey.units.keys().filter(|it| !old.units.contains(it)).cloned());
     let new_names = Vec::from_iter(new.iter().map(|it| unit_name(it)));
     for (key, name) in new.iter().zip(&new_names) {
+        survey.refusals.extend(used_under_another_name(&units, name, &all));
         let (is_enabled, notes) = boot::takeover(&units, name, &new_names);
         survey.units.entry(key.clone()).and_modify(|it| it.is_enabled = is_enabled);
         let replaced = boot::risks(&units, name);
@@ -96,6 +102,30 @@ fn answer(round: &Round, question: &Question) -> Option<Survey> {
     }
     round.mask(survey.refusals.iter_mut().chain(survey.found.resources.values_mut().flatten()));
     Some(survey)
+}
+
+/// Two resources for one unit would stop each other, or run it on two nodes. Only systemd knows
+/// which names belong to the same unit.
+fn used_under_another_name(units: &Units, name: &str, all: &[Resource]) -> Option<Note> {
+    let unit = units.get(name).ok()?;
+    let is_same = |it: &&Resource| {
+        let other = unit_name(it.kind());
+        matches!(it.agent.class, Class::Systemd | Class::Service | Class::Lsb)
+            && other != name
+            && unit.names.contains(&other)
+    };
+    let other = all.iter().find(is_same)?;
+    Some(Fails.note(format!(
+        "{name} is another name of {}, which {} runs; use the unit only once",
+        unit_name(other.kind()),
+        other.id()
+    )))
+}
+
+/// A check whose host is misspelt fails no start, so the trial would not find that mistake.
+fn unknown_host(check: &Resource) -> Option<Note> {
+    let endpoint = Endpoint::of(&check.config.params.iter().collect()).ok()??;
+    endpoint.look_up(LOOKUP_TIMEOUT).err().map(|why| Fails.note(why))
 }
 
 /// Such a check passes here, and stops the service after every failover.

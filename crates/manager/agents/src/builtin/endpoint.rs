@@ -91,7 +91,7 @@ impl Endpoint {
     }
 
     /// The addresses to [`ask`](Self::ask). An error says nothing about the application.
-    pub(super) fn look_up(&self, limit: Duration) -> Result<Vec<SocketAddr>, String> {
+    pub fn look_up(&self, limit: Duration) -> Result<Vec<SocketAddr>, String> {
         within(limit, look_up(&self.host, self.url.port)).map_err(|failure| {
             format!(
                 "cannot look up {} ({failure}); check the name and the name servers, or set the \
