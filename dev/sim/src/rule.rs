@@ -64,6 +64,29 @@ pub enum Rule {
     RevertHarms,
     /// The status reassures while a service stays down.
     StatusUntrue,
+    /// A service stays down, and no alert says so.
+    AlertMissing,
+    /// A command fences a node, stops a service or costs quorum, and its plan did not say so.
+    PlanUntrue,
+    /// An automatic behaviour does not act, or acts late.
+    MustAct(Behaviour),
+    /// An automatic behaviour acts without its cause, or before its time.
+    MayAct(Behaviour),
+}
+
+/// What Quorate does by itself.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum Behaviour {
+    EarlyMonitor,
+    SecondCopy,
+    ConcurrentTransitions,
+    DeathReport,
+    Exclusion,
+    SilentDc,
+    WatchdogWait,
+    WitnessLease,
+    Drain,
+    Revert,
 }
 
 /// A violated invariant.

@@ -7,6 +7,7 @@
 //! agents. A host is identified by its index, usually called `at`; host 0 is named `n1`.
 
 mod availability;
+mod behaviours;
 mod changes;
 mod cib_jobs;
 mod cluster;

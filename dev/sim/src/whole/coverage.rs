@@ -1,10 +1,11 @@
-//! Counts the runs that reach each rare state. A rule about a state that no run reaches tests
-//! nothing.
+//! Counts the runs that reach each rare state, have each rule in force, and use each exception. A
+//! rule about a state that no run reaches tests nothing.
 
 use std::collections::BTreeMap;
 use std::fmt;
 
 use super::extra::Extra;
+use crate::rule::Rule;
 
 macro_rules! states {
     ($($state:ident = $text:literal,)*) => {
@@ -66,9 +67,25 @@ states! {
     TwoSlowActions = "two slow actions run at the same time",
 }
 
+/// A case in which a rule is suspended. Declare it next to the rule, and list it in the README.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) struct Exception {
+    pub rule: Rule,
+    pub when: &'static str,
+}
+
+#[derive(Debug, Default)]
+struct InForce {
+    runs: u64,
+    rounds: u64,
+}
+
 #[derive(Debug, Default)]
 pub struct Coverage {
     runs: BTreeMap<Rare, u64>,
+    rules: BTreeMap<Rule, InForce>,
+    exceptions: BTreeMap<Exception, u64>,
+    rounds: u64,
     pub(super) extra: Extra,
 }
 
@@ -78,7 +95,37 @@ impl Coverage {
         self.runs.insert(state, 1);
     }
 
+    pub(super) fn name_rule(&mut self, rule: Rule) {
+        self.rules.entry(rule).or_default();
+    }
+
+    pub(super) fn count_round(&mut self, in_force: impl IntoIterator<Item = Rule>) {
+        self.rounds += 1;
+        for rule in in_force {
+            let count = self.rules.entry(rule).or_default();
+            (count.runs, count.rounds) = (1, count.rounds + 1);
+        }
+    }
+
+    pub(super) fn use_exception(&mut self, exception: Exception, is_used: bool) {
+        *self.exceptions.entry(exception).or_default() |= u64::from(is_used);
+    }
+
+    /// Whether a rule has been in force.
+    #[cfg(test)]
+    pub(super) fn has_applied(&self, rule: Rule) -> bool {
+        self.rules.get(&rule).is_some_and(|it| it.runs > 0)
+    }
+
     pub fn add(&mut self, other: &Coverage) {
+        self.rounds += other.rounds;
+        for (rule, count) in &other.rules {
+            let sum = self.rules.entry(*rule).or_default();
+            (sum.runs, sum.rounds) = (sum.runs + count.runs, sum.rounds + count.rounds);
+        }
+        for (exception, runs) in &other.exceptions {
+            *self.exceptions.entry(*exception).or_default() += runs;
+        }
         self.extra = self.extra.max(other.extra);
         for (state, runs) in &other.runs {
             *self.runs.entry(*state).or_default() += runs;
@@ -87,6 +134,7 @@ impl Coverage {
 
     pub fn is_complete(&self) -> bool {
         self.states().all(|(state, _)| self.runs.contains_key(state))
+            && self.rules.values().all(|it| it.runs > 0)
     }
 
     /// The states that these runs are meant to reach.
@@ -104,7 +152,20 @@ impl fmt::Display for Coverage {
         self.states().try_for_each(|(state, text)| match self.runs.get(state) {
             Some(runs) => writeln!(f, "{runs:>7}  {text}"),
             None => writeln!(f, "  NEVER  {text}"),
-        })
+        })?;
+        writeln!(f, "\n   runs     time  rule in force")?;
+        for (rule, InForce { runs, rounds }) in &self.rules {
+            let percent = *rounds as f64 * 100.0 / self.rounds.max(1) as f64;
+            match runs {
+                0 => writeln!(f, "  NEVER           {rule:?}")?,
+                _ => writeln!(f, "{runs:>7}  {percent:>5.1} %  {rule:?}")?,
+            }
+        }
+        writeln!(f, "\n   runs  exception used")?;
+        for (Exception { rule, when }, runs) in &self.exceptions {
+            writeln!(f, "{runs:>7}  {rule:?}: {when}")?;
+        }
+        writeln!(f)
     }
 }
 
@@ -121,5 +182,21 @@ mod tests {
         run.reach(Rare::ThreeFaults);
         sum.add(&run);
         assert!(sum.is_complete() && sum.to_string().contains("2  all nodes are off"));
+    }
+
+    #[test]
+    fn rules_and_exceptions_are_counted() {
+        let (mut run, mut sum) = (Coverage::default(), Coverage::default());
+        let exception = Exception { rule: Rule::ServiceDown, when: "it rains" };
+        ALL.iter().for_each(|(state, _)| run.reach(*state));
+        run.name_rule(Rule::ActiveTwice);
+        run.count_round([Rule::ServiceDown]);
+        (0..3).for_each(|_| run.count_round([]));
+        [true, true, false].into_iter().for_each(|it| run.use_exception(exception, it));
+        (0..2).for_each(|_| sum.add(&run));
+        let text = sum.to_string();
+        assert!(text.contains("  NEVER           ActiveTwice\n      2   25.0 %  ServiceDown\n"));
+        assert!(text.contains("      2  ServiceDown: it rains\n"), "{text}");
+        assert!(sum.has_applied(Rule::ServiceDown) && !sum.is_complete());
     }
 }

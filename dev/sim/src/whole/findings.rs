@@ -1,11 +1,12 @@
-//! Collects what a run finds: its first violation, and the rare states.
+//! Collects what a run finds: its first violation, the rare states, and the use of rules and
+//! exceptions.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use base::Time;
 
-use super::coverage::{Coverage, Rare};
+use super::coverage::{Coverage, Exception, Rare};
 use crate::rule::{Rule, Violation};
 
 #[derive(Default)]
@@ -16,6 +17,8 @@ pub(super) struct Findings {
     pub coverage: Coverage,
     /// When each lasting condition began, and when it was last seen.
     lasting: BTreeMap<(Rule, String), (Time, Time)>,
+    /// The rules that have been in force in this round.
+    in_force: BTreeSet<Rule>,
 }
 
 impl Findings {
@@ -27,6 +30,22 @@ impl Findings {
         if is_reached {
             self.coverage.reach(state);
         }
+    }
+
+    /// Notes whether a rule is in force: whether it would fail now if the product were wrong.
+    /// Returns that, too.
+    pub fn applies(&mut self, rule: Rule, is_in_force: bool) -> bool {
+        self.coverage.name_rule(rule);
+        if is_in_force {
+            self.in_force.insert(rule);
+        }
+        is_in_force
+    }
+
+    /// Notes whether an exception suspends its rule. Returns that, too.
+    pub fn excuses(&mut self, exception: Exception, holds: bool) -> bool {
+        self.coverage.use_exception(exception, holds);
+        holds
     }
 
     /// Notes a condition that may last for `limit`, counted from `not_before` at the earliest.
@@ -43,6 +62,7 @@ impl Findings {
     /// Forgets the conditions that this round has not noted.
     pub fn end_round(&mut self) {
         self.lasting.retain(|_, (_, seen)| *seen == self.now);
+        self.coverage.count_round(std::mem::take(&mut self.in_force));
     }
 }
 

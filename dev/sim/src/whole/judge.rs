@@ -10,6 +10,7 @@ use base::Time;
 use pacemaker::controld::fsm::State;
 
 use super::availability::{Availability, recovery_time};
+use super::behaviours::{self, Round};
 use super::changes::Changes;
 use super::cib_jobs::stays_broken;
 use super::cluster::{Cause, Cluster, Event};
@@ -39,6 +40,7 @@ pub(super) struct Judge {
     fencing: FencingRules,
     availability: Availability,
     changes: Changes,
+    behaviours: Vec<Box<dyn behaviours::Rules>>,
     /// The last start or end of a fault that may do harm.
     disturbed: Time,
     /// Until then, a fault of an agent or device, or `shutdown-lock`, may keep a service down.
@@ -82,6 +84,7 @@ impl Judge {
             fencing: FencingRules::new(nodes),
             availability: Availability::default(),
             changes: Changes::default(),
+            behaviours: behaviours::all(),
             disturbed: Time::ZERO,
             excused: Time::ZERO,
             stopped: Nodes::new(),
@@ -109,6 +112,7 @@ impl Judge {
     pub fn on_fault(&mut self, cluster: &mut Cluster, planned: &Planned) -> bool {
         let now = cluster.now();
         self.fencing.on_fault(cluster, &planned.fault);
+        self.behaviours.iter_mut().for_each(|it| it.on_fault(cluster, planned));
         let stumbling = match planned.fault {
             Fault::Pause(at) => Some(at),
             Fault::Split { ref side, .. } if side.len() == 1 => side.first().copied(),
@@ -155,6 +159,7 @@ impl Judge {
         let now = cluster.now();
         for (at, event) in std::mem::take(&mut cluster.events) {
             self.fencing.on_event(cluster, at, &event);
+            self.behaviours.iter_mut().for_each(|it| it.on_event(cluster, at, &event));
             let is_calm = self.calm.as_ref().is_some_and(|it| it.contains(&at));
             let name = &cluster.hosts[at].name;
             self.has_forked |= matches!(event, Event::Booted)
@@ -225,6 +230,9 @@ impl Judge {
         self.fencing.check(cluster, &facts);
         self.changes.check(cluster, &facts);
         self.availability.check(cluster, &facts, self.disturbed, self.excused);
+        let round =
+            Round { facts: &facts, active, disturbed: self.disturbed, calm: self.calm.as_ref() };
+        self.behaviours.iter_mut().for_each(|it| it.on_round(cluster, &round));
         self.check_rings(cluster, &facts);
         self.check_locks(cluster, &facts);
         for at in cluster.all() {

@@ -1,0 +1,6 @@
+//! The rules for early monitors.
+
+#[derive(Default)]
+pub(super) struct EarlyMonitor {}
+
+impl super::Rules for EarlyMonitor {}
