@@ -103,6 +103,8 @@ pub struct Node {
     pub unpacked: bool,
     /// Its `expected` state is `member`, and it has not requested a shutdown.
     pub expected_up: bool,
+    /// It has no `expected` state: it has neither joined nor been fenced since the cluster started.
+    pub never_joined: bool,
     pub probes_allowed: bool,
     /// This remote or guest node must be fenced or recovered before it is used again.
     pub remote_reset: bool,

@@ -113,6 +113,7 @@ impl Scheduler {
         n.unclean = false;
         n.seen = true;
         let expected = state.get("expected").unwrap_or("");
+        n.never_joined = expected.is_empty();
         if shutdown {
             n.shutdown = true;
         } else if expected.eq_ignore_ascii_case("member") {

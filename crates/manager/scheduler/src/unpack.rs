@@ -109,6 +109,7 @@ impl Scheduler {
             seen: false,
             unpacked: false,
             expected_up: false,
+            never_joined: false,
             probes_allowed: true,
             remote_reset: false,
             remote_fenced: false,

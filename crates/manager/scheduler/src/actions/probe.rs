@@ -257,7 +257,24 @@ impl Scheduler {
         let first = End { action: Some(probe), ..End::default() };
         self.order(first.clone(), End::key(top, start), flags);
         self.order(first, End::key(top, reload), rel::ORDERED);
+        let member = &self.cluster.nodes[node];
+        if member.pending && member.never_joined && self.cluster.rscs[top].promotable {
+            self.hold_promotions(top, probe);
+        }
         true
+    }
+
+    /// The member of this probe may have a promoted instance, for example from a stop of all nodes
+    /// in maintenance. Pacemaker holds only the starts.
+    fn hold_promotions(&mut self, clone: RscIx, probe: ActIx) {
+        let instances = self.cluster.leaves(clone);
+        for rsc in instances.into_iter().chain([clone]) {
+            if self.cluster.rscs[rsc].orig_role != Role::Promoted {
+                let first = End { action: Some(probe), ..End::default() };
+                let promote = op_key(&self.cluster.rscs[rsc].id, "promote", 0);
+                self.order(first, End::key(rsc, promote), rel::ORDERED | rel::FIRST_BLOCKS_THEN);
+            }
+        }
     }
 
     /// Orders unfencing of a node before an action that needs it.

@@ -11,6 +11,7 @@ mod guests;
 mod linear;
 mod missing_agent;
 mod pacemaker_parity;
+mod pending;
 mod probe_fast_path;
 mod properties;
 mod readme;
