@@ -21,7 +21,7 @@ use super::peers::PeerCache;
 /// After losing, a node concedes to every vote for this long.
 const LOSS_DAMPENING: Duration = Duration::from_secs(2);
 
-/// How long the age is cached. Without caching, processing a vote would raise it, and two processes
+/// How long the age is cached after its last use. Without caching, processing a vote would raise it, and two processes
 /// of equal age would outbid each other endlessly.
 /// Source: `spec/pacemaker-cluster.md` §3.1.
 const AGE_CACHE_TIME: Duration = Duration::from_secs(2);
@@ -70,7 +70,7 @@ pub struct Election {
     period: Duration,
     deadline: Option<Time>,
     last_loss: Option<Time>,
-    /// The cached age, and when it was read.
+    /// The cached age, and when it was last used.
     age: Option<(Time, Age)>,
     feature_set: FeatureSet,
     /// The feature set in our vote of this round, which peers compare with theirs.
@@ -145,13 +145,8 @@ impl Election {
 
     /// Returns the cached age, or caches the current one, `looked_up`.
     fn age(&mut self, now: Time, looked_up: Age) -> Age {
-        match self.age {
-            Some((at, age)) if now.since(at) < AGE_CACHE_TIME => age,
-            _ => {
-                self.age = Some((now, looked_up));
-                looked_up
-            }
-        }
+        let cached = self.age.filter(|(at, _)| now.since(*at) < AGE_CACHE_TIME);
+        self.age.insert((now, cached.map_or(looked_up, |it| it.1))).1
     }
 
     /// Starts a round with our own vote, unless we are not an active member. `epoch` is in seconds
@@ -161,12 +156,14 @@ impl Election {
             return Outcome::default();
         }
         let age = self.age(now, age);
+        // While a peer hangs, the others keep asking for a DC. That must not postpone the result.
+        let deadline = self.deadline.unwrap_or(now + self.period);
         self.reset();
         self.phase = Phase::InProgress;
         self.voted_as = self.feature_set;
         self.round += 1;
         self.is_vote_delivered = false;
-        self.deadline = Some(now + self.period);
+        self.deadline = Some(deadline);
         let mut vote = self.envelope("vote", None, epoch);
         vote.set("election-owner", self.own_uuid.as_str());
         vote.set("election-id", self.round.to_string());
@@ -222,11 +219,13 @@ impl Election {
         }
         if !lost && self.last_loss.is_none_or(|at| now.since(at) > LOSS_DAMPENING) {
             self.last_loss = None;
-            self.deadline = None;
             self.phase = Phase::Start;
             return Outcome::default();
         }
-        self.last_loss = Some(now);
+        // Otherwise two candidates could concede to each other for ever.
+        if lost {
+            self.last_loss = Some(now);
+        }
         self.reset();
         self.phase = Phase::Lost;
         let src = ballot.src.to_owned();
@@ -428,6 +427,33 @@ mod tests {
         }
         cluster.run(ms(1));
         assert_eq!(cluster.winner, Some(1));
+    }
+
+    /// The third peer hangs. Whoever has conceded votes again after 0.8 s, as a controller does.
+    #[test]
+    fn an_election_ends_although_a_peer_hangs_and_the_loser_retries() {
+        for have_lost in [false, true] {
+            let mut cluster = Cluster::new(&[5, 5, 9]);
+            if have_lost {
+                cluster.call(2, ms(0));
+                cluster.run(ms(0));
+            }
+            cluster.nodes.pop();
+            cluster.winner = None;
+            for now in (1..160).map(|round| ms(round * 800)) {
+                for at in 0..2 {
+                    let outcome = cluster.nodes[at].1.handle_timeout(now);
+                    cluster.put(at, outcome);
+                }
+                let waits = |at: &usize| cluster.nodes[*at].1.phase() != Phase::InProgress;
+                if let Some(loser) = (0..2).find(waits).filter(|_| cluster.winner.is_none()) {
+                    cluster.nodes[loser].2.1 += 1;
+                    cluster.call(loser, now);
+                    cluster.run(now);
+                }
+            }
+            assert!(cluster.winner.is_some(), "{have_lost}");
+        }
     }
 
     /// Two processes have nearly the same age, and each vote that one reads raises its age.
