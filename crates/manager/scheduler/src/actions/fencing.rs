@@ -9,6 +9,7 @@ use crate::action::{End, Needs, flag, rel};
 use crate::deferred::LateOrdering;
 use crate::ids::{ActIx, NodeIx, RscIx};
 use crate::model::{Severity, Variant};
+use crate::options::NoQuorum;
 use crate::text::op_key;
 use crate::trace::Origin;
 
@@ -48,6 +49,7 @@ impl Scheduler {
             } else if self.cluster.nodes[node].online
                 && self.cluster.nodes[node].shutdown
                 && !self.cluster.is_remote_kind(node)
+                && !self.must_stay_for_sbd(node)
             {
                 let shutdown =
                     self.with_origin(|| Origin::Shutdown, |sched| sched.shutdown_op(node));
@@ -80,6 +82,26 @@ impl Scheduler {
                 self.relate(*fencing, dc, rel::ORDERED);
             }
         }
+    }
+
+    /// sbd does not reset a node after a clean shutdown. Lost nodes may have quorum and rely on
+    /// that reset, and cannot be told that unmanaged resources would stay active.
+    fn must_stay_for_sbd(&self, node: NodeIx) -> bool {
+        let cluster = &self.cluster;
+        let is_lost = |it: NodeIx| {
+            let other = &cluster.nodes[it];
+            other.expected_up && !other.online && !cluster.is_remote_kind(it)
+        };
+        let stays_active = |rsc: &RscIx| {
+            let r = &cluster.rscs[*rsc];
+            !r.fence_device && (r.maintenance || !r.managed)
+        };
+        cluster.options.have_watchdog
+            && cluster.options.fencing
+            && !cluster.quorate
+            && cluster.options.no_quorum != NoQuorum::Ignore
+            && cluster.nodes.ids().any(is_lost)
+            && cluster.nodes[node].running.iter().any(stays_active)
     }
 
     /// Creates the shutdown action of a node, ordered after the stops of its resources.
