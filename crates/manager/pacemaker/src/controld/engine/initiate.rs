@@ -56,6 +56,16 @@ impl EngineHandler<'_> {
                 self.cx.log(Priority::Notice, text);
                 Initiated { delegated: None, is_done: true }
             }
+            // Its timeout would abort every transition, and so delay the notified action for ever.
+            Kind::Resource
+                if action.task() == "notify"
+                    && !self.cx.group.peers().is_active(action.router()) =>
+            {
+                let (name, node, router) = (action.full_key(), action.on_node(), action.router());
+                let text = format!("Skipping {name} on {node}: {router} is not a member");
+                self.cx.log(Priority::Notice, text);
+                Initiated { delegated: None, is_done: true }
+            }
             Kind::Resource => self.initiate_resource(transition, &action),
         }
     }
