@@ -50,6 +50,8 @@ pub enum Rule {
     ExclusionHarms,
     /// Two actions that a constraint orders overlap or swap.
     OrderBroken,
+    /// In an idle cluster, a service is not on the node of the one that it is colocated with.
+    ColocationBroken,
     /// A recovery waits for a slow action on which it does not depend.
     RecoveryWaits,
     /// An action repeats without a delay.

@@ -91,6 +91,19 @@ pub(crate) fn fence(
     true
 }
 
+/// `attrd_updater`, for the host itself. Returns false if the attribute manager is not running.
+pub(crate) fn set_attribute(host: &mut Host, env: &mut Env<'_>, name: &str, value: &str) -> bool {
+    let update = Element::new("attrd_update")
+        .with("t", "attrd")
+        .with("src", "attrd_updater")
+        .with("task", "update")
+        .with("attr_name", name)
+        .with("attr_value", value)
+        .with("attr_is_private", "0")
+        .with("attr_is_remote", "0");
+    host.update_attribute(env, &update)
+}
+
 /// The first step of a refresh.
 pub(crate) fn clear_failures(host: &mut Host, env: &mut Env<'_>, resource: &str) {
     let request = [("t", "attrd"), ("task", "clear-failure"), ("attr_resource", resource)];

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use agents::exit_status::{ExecStatus, ocf};
 use agents::{Call, Outcome, systemd};
+use base::Time;
 
 use super::document::CLONED;
 
@@ -12,6 +13,9 @@ use super::document::CLONED;
 pub(crate) const INVALID: &str = "invalid";
 /// Likewise, for a change on trial.
 pub(crate) const BROKEN: &str = "broken";
+
+/// If it is `true`, the agent sets its promotion score in each action.
+pub(crate) const SCORES: &str = "scores";
 
 /// A fault injected into an action.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -44,6 +48,12 @@ pub(crate) struct Running {
     actions: Vec<(String, String)>,
     /// By resource and action.
     faults: BTreeMap<(String, String), AgentFault>,
+    /// The last failure of each resource and action.
+    failures: BTreeMap<(String, String), Time>,
+}
+
+fn is_recurring(call: &Call) -> bool {
+    call.params.get("CRM_meta_interval").is_some_and(|interval| interval != "0")
 }
 
 impl Running {
@@ -107,6 +117,37 @@ impl Running {
         !self.faults.is_empty()
     }
 
+    /// The resource, the action and the fault of each fault that is set.
+    pub(crate) fn faults(&self) -> impl Iterator<Item = (&str, &str, AgentFault)> {
+        self.faults.iter().map(|((resource, action), fault)| (&**resource, &**action, *fault))
+    }
+
+    /// The resource, the action and the last time of each kind of failure since the boot.
+    pub(crate) fn failures(&self) -> impl Iterator<Item = (&str, &str, Time)> {
+        self.failures.iter().map(|((resource, action), at)| (&**resource, &**action, *at))
+    }
+
+    /// Remembers a result if it is a failure.
+    pub(crate) fn note_result(&mut self, now: Time, call: &Call, outcome: &Outcome) {
+        let is_probe = call.action == "monitor" && !is_recurring(call);
+        let is_good = matches!(outcome.rc, ocf::OK | ocf::RUNNING_PROMOTED)
+            || outcome.rc == ocf::NOT_RUNNING && (is_probe || call.action == systemd::FIND_COPY);
+        if !is_good {
+            self.failures.insert((call.resource.clone(), call.action.clone()), now);
+        }
+    }
+
+    /// The promotion score that the agent sets after a call, if it sets any.
+    pub(crate) fn score(&self, call: &Call) -> Option<&'static str> {
+        let sets =
+            call.action != "notify" && call.params.get(SCORES).is_some_and(|it| it == "true");
+        sets.then(|| match self.resources.contains(&call.resource) {
+            true if self.is_promoted => "10",
+            true => "5",
+            false => "-INFINITY",
+        })
+    }
+
     /// Makes all actions work again.
     pub(crate) fn clear_faults(&mut self) {
         self.faults.clear();
@@ -130,7 +171,7 @@ impl Running {
             let is_ok = runs || call.action == systemd::WATCH && self.fault(call).is_none();
             return Outcome::new(if is_ok { ocf::OK } else { ocf::NOT_RUNNING }, ExecStatus::Done);
         }
-        if call.params.get("CRM_meta_interval").is_none_or(|interval| interval == "0") {
+        if !is_recurring(call) {
             self.crashed.remove(&call.resource);
         }
         if self.fault(call) == Some(AgentFault::Fails) {
@@ -141,7 +182,7 @@ impl Running {
         }
         // As in our own agents, an invalid parameter fails neither a stop nor a probe that finds
         // nothing.
-        let is_checked = call.action == "start"
+        let is_checked = matches!(call.action.as_str(), "start" | "migrate_from")
             || call.action == "monitor" && self.resources.contains(&call.resource);
         let is_set = |name| call.params.get(name).is_some_and(|it| it == "true");
         if is_checked && (is_set(INVALID) || is_set(BROKEN)) {
@@ -151,7 +192,7 @@ impl Running {
             self.actions.push((call.action.clone(), call.resource.clone()));
         }
         let rc = match call.action.as_str() {
-            "start" => {
+            "start" | "migrate_from" => {
                 self.start(&call.resource);
                 ocf::OK
             }
@@ -161,7 +202,10 @@ impl Running {
                 }
                 ocf::OK
             }
-            "monitor" | "promote" | "demote" if !self.resources.contains(&call.resource) => {
+            "migrate_to" if self.resources.remove(&call.resource) => ocf::OK,
+            "monitor" | "promote" | "demote" | "migrate_to"
+                if !self.resources.contains(&call.resource) =>
+            {
                 ocf::NOT_RUNNING
             }
             "promote" | "demote" => {
@@ -176,7 +220,7 @@ impl Running {
 
     /// Applies the worst case for a killed agent: a start takes effect, a stop does not.
     pub(crate) fn killed(&mut self, call: &Call) {
-        if call.action == "start" {
+        if matches!(call.action.as_str(), "start" | "migrate_from") {
             self.start(&call.resource);
         }
     }

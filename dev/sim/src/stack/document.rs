@@ -5,10 +5,13 @@ use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use xml::Element;
 
+use super::agents::SCORES;
+
 const DUMMY: &str = "ocf:heartbeat:Dummy";
 
 /// The clone's primitive: it runs everywhere.
 pub(crate) const CLONED: &str = "e";
+pub(crate) const CLONE: &str = "k";
 
 /// Characters that a serializer might escape differently or drop.
 const SPECIAL_CHARS: [char; 32] = [
@@ -228,7 +231,8 @@ pub(crate) fn document(hosts: usize, fencing: Option<&Fencing>, is_promotable: b
     let group = list("group", [dummy("c", &[]), dummy("d", &["monitor 5s 20s"])]).with("id", "g");
     let mut resources = vec![dummy("a", &["monitor 10s 20s"]), dummy("b", &[]), group];
     let (mut options, mut constraints, mut sections) = (Vec::new(), Vec::new(), Vec::new());
-    add_clone(&mut resources, &mut constraints, is_promotable);
+    let cloned = CloneKind { is_promotable, ..CloneKind::default() };
+    cloned.add(&mut resources, &mut constraints);
     match fencing {
         None => options.push(("stonith-enabled", "false")),
         Some(fencing) => {
@@ -246,20 +250,35 @@ pub(crate) fn document(hosts: usize, fencing: Option<&Fencing>, is_promotable: b
     cib.with("crm_feature_set", "3.16.1").with("validate-with", "pacemaker-3.9")
 }
 
-pub(crate) fn add_clone(
-    resources: &mut Vec<Element>,
-    constraints: &mut Vec<Element>,
-    is_promotable: bool,
-) {
-    if is_promotable {
+/// The clone of [`CLONED`].
+#[derive(Clone, Copy, Default)]
+pub(crate) struct CloneKind {
+    pub is_promotable: bool,
+    /// Whether its agent sets promotion scores. Otherwise a constraint replaces them.
+    pub has_scores: bool,
+    pub notifies: bool,
+}
+
+impl CloneKind {
+    pub(crate) fn add(self, resources: &mut Vec<Element>, constraints: &mut Vec<Element>) {
+        let mut meta = Vec::from_iter(self.notifies.then_some(("notify", "true")));
+        if !self.is_promotable {
+            return resources.push(parts::clone_of(
+                CLONE,
+                &meta,
+                dummy(CLONED, &["monitor 7s 20s"]),
+            ));
+        }
+        meta.push(("promotable", "true"));
         // With a monitor for each role, transitions cancel monitors, also together with a stop.
-        let inner = dummy(CLONED, &["monitor 7s 20s Unpromoted", "monitor 6s 20s Promoted"]);
-        resources.push(parts::clone_of("k", &[("promotable", "true")], inner));
-        // Replaces the promotion scores, which simulated agents do not set.
-        let rule = [("role", "Promoted"), ("score", "10")];
-        let always = [("attribute", "#uname"), ("operation", "defined")];
-        constraints.push(parts::ruled_location("l-k", "k", &rule, &always));
-    } else {
-        resources.push(parts::clone_of("k", &[], dummy(CLONED, &["monitor 7s 20s"])));
+        let monitors = ["monitor 7s 20s Unpromoted", "monitor 6s 20s Promoted"];
+        let parameters = Vec::from_iter(self.has_scores.then_some((SCORES, "true")));
+        let inner = primitive(CLONED, DUMMY, &parameters, &[], &monitors);
+        resources.push(parts::clone_of(CLONE, &meta, inner));
+        if !self.has_scores {
+            let rule = [("role", "Promoted"), ("score", "10")];
+            let always = [("attribute", "#uname"), ("operation", "defined")];
+            constraints.push(parts::ruled_location("l-k", CLONE, &rule, &always));
+        }
     }
 }

@@ -15,6 +15,7 @@ use pacemaker::execd::fencer::{Next, Requests, not_connected};
 use rand::RngExt;
 use xml::Element;
 
+use super::admin;
 use super::agents::AgentFault;
 use super::host::{EXECD, Env, Host, Port, Queued};
 
@@ -144,13 +145,19 @@ impl Host {
             daemons.faulty_jobs.remove(&job.0);
         }
         self.failed_stops += u64::from(call.action == "stop" && outcome.rc != ocf::OK);
+        self.running.note_result(env.now, call, &outcome);
+        if let Some(score) = self.running.score(call) {
+            admin::set_attribute(self, env, &format!("master-{}", call.resource), score);
+        }
         self.finish_job(env, job, outcome);
     }
 
     pub(crate) fn job_killed(&mut self, env: &mut Env<'_>, job: JobId, call: &Call) {
         self.log(env, format!("{} {}: killed", call.action, call.resource));
         self.failed_stops += u64::from(call.action == "stop");
-        self.finish_job(env, job, Outcome::new(ocf::UNKNOWN_ERROR, ExecStatus::Timeout));
+        let outcome = Outcome::new(ocf::UNKNOWN_ERROR, ExecStatus::Timeout);
+        self.running.note_result(env.now, call, &outcome);
+        self.finish_job(env, job, outcome);
     }
 
     fn finish_job(&mut self, env: &mut Env<'_>, job: JobId, outcome: Outcome) {

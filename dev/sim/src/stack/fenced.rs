@@ -306,8 +306,7 @@ impl Host {
 
     fn run_fence_agent(&mut self, env: &mut Env<'_>, job: u64, input: &str, timeout: Duration) {
         let Some(pid) = self.fenced().map(|side| side.pid) else { return };
-        let agent_run =
-            power::agent_run(input, timeout, &self.unreachable_devices, self.hosts, env.random);
+        let agent_run = power::agent_run(input, timeout, self, env.random);
         self.next_id += 1;
         let port = Port::FenceAgent(self.next_id);
         for (after, power_action) in agent_run.power_actions {

@@ -202,6 +202,8 @@ pub(crate) struct Host {
     pub(crate) next_id: u64,
     /// Fence devices that this host cannot reach.
     pub(crate) unreachable_devices: BTreeSet<String>,
+    /// Whether the agents of these devices time out. Otherwise they fail at once.
+    pub(crate) devices_hang: bool,
     /// This field and the following ones hold effects that the cluster collects after each event.
     pub(crate) power_actions: Vec<(Time, PowerAction)>,
     pub(crate) reports: Vec<Report>,
@@ -253,6 +255,7 @@ impl Host {
             next_pid: 100,
             next_id: 0,
             unreachable_devices: BTreeSet::new(),
+            devices_hang: false,
             power_actions: Vec::new(),
             reports: Vec::new(),
             fenced_hosts: Vec::new(),

@@ -10,13 +10,15 @@
 //! | `supply` | 1 or 2: controls only this power supply of the host (default: both) |
 //! | `mood` | `works`, `fails`, `hangs`, `flaky` (fails at random), `off-only` (cannot power on) |
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use agents::exit_status::Ended;
 use agents::fence::Capabilities;
 use rand::RngExt;
 use rand::rngs::StdRng;
+
+use super::host::Host;
 
 /// A fence device switches a host's power on or off.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -55,13 +57,11 @@ pub(crate) fn host_of(name: &str) -> Option<usize> {
     name.strip_prefix('n')?.parse::<usize>().ok()?.checked_sub(1)
 }
 
-/// Simulates an agent on a host that cannot reach the switches in `unreachable_devices`. `input` is
-/// the agent's standard input, with `name=value` lines.
+/// Simulates an agent on a host. `input` is the agent's standard input, with `name=value` lines.
 pub(crate) fn agent_run(
     input: &str,
     timeout: Duration,
-    unreachable_devices: &BTreeSet<String>,
-    hosts: usize,
+    host: &Host,
     random: &mut StdRng,
 ) -> AgentRun {
     let words: BTreeMap<&str, &str> =
@@ -75,13 +75,14 @@ pub(crate) fn agent_run(
     let mut power_actions = Vec::new();
     let mut stdout = String::new();
     let short = Duration::from_millis(random.random_range(50..500));
-    let is_broken = unreachable_devices.contains(get("ip"));
+    let is_broken = host.unreachable_devices.contains(get("ip"));
     let is_fencing = matches!(action, "off" | "reboot" | "on");
     let fault = match get("mood") {
         "flaky" if random.random_bool(0.4) => "fails",
         fault => fault,
     };
     let mut end = match (is_broken, is_fencing, fault) {
+        (true, ..) if host.devices_hang => (Duration::MAX, Ended::Exited(1)),
         (true, ..) => (short * 4, Ended::Exited(1)),
         (false, true, "hangs") => (Duration::MAX, Ended::Exited(1)),
         (false, true, "fails") => (millis("takes", 300), Ended::Exited(1)),
@@ -108,7 +109,7 @@ pub(crate) fn agent_run(
         }
         _ => {
             if action == "list" {
-                stdout = (1..=hosts).map(|host| format!("n{host},\n")).collect();
+                stdout = (1..=host.hosts).map(|id| format!("n{id},\n")).collect();
             }
             (short, Ended::Exited(0))
         }

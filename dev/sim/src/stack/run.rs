@@ -91,15 +91,7 @@ impl Cluster {
 
     /// `attrd_updater` on host `at`. Returns false if its attribute manager is not running.
     pub(super) fn set_attribute(&mut self, at: usize, name: &str, value: &str) -> bool {
-        let update = Element::new("attrd_update")
-            .with("t", "attrd")
-            .with("src", "attrd_updater")
-            .with("task", "update")
-            .with("attr_name", name)
-            .with("attr_value", value)
-            .with("attr_is_private", "0")
-            .with("attr_is_remote", "0");
-        self.with_host(at, |host, env| host.update_attribute(env, &update))
+        self.with_host(at, |host, env| admin::set_attribute(host, env, name, value))
     }
 
     /// `crm_resource --refresh` of a Dummy resource, on one host and for that host.

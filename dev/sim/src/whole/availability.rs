@@ -5,231 +5,169 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use base::Time;
-use status::partition::configuration_version;
 use status::problems::{Kind, Level, headline};
-use xml::Element;
 
-use super::cib_jobs::{keeps_off, may_end_standby};
 use super::cluster::Cluster;
 use super::commands::{Setting, TURN_TIMEOUT_S, is_unmanaged};
-use super::coverage::Rare;
-use super::facts::{Claim, Facts, Nodes, claim, membership_time, names, reaches_witness, ring_of};
-use super::mix::{BOUND, Fencing, SERVICE, seconds};
+use super::coverage::{Exception, Rare};
+use super::delays::{limit, recovery_time};
+use super::entitlement::Entitlement;
+use super::facts::{Claim, Facts, Nodes, claim, has_met_other, membership_time, names};
+use super::goals::{Goal, Need};
+use super::mix::{SERVICE, Votes, seconds};
+use super::obstacles::{configuration, obstacles, places};
+use super::past::Past;
 use super::report::status;
 use crate::rule::Rule;
-use crate::stack::power::host_of;
 
-/// `dc-deadtime`, the monitor's interval, and 5 s for the join and the agents.
-const MANAGER_TIME: Duration = seconds(35);
 const STATUS_INTERVAL: Duration = seconds(10);
+/// After the deadline, the rules about the status need this long to fail.
+pub(super) const STATUS_TIME: Duration = seconds(22);
 
-#[derive(Default)]
+/// Totem leaves each of the other nodes with one end of the cut, and never tries another choice.
+const SMALLER_RINGS: Exception = Exception {
+    rule: Rule::ServiceDown,
+    when: "a cut between two of four or more nodes leaves no ring with quorum",
+};
+
 pub(super) struct Availability {
-    /// The nodes that have been in every partition with quorum since it was last calm.
-    current: Nodes,
-    /// The sequence number of the ring that the witness has stored.
-    leased_ring: u64,
-    /// When each service last ran, or was not meant to.
-    content_at: BTreeMap<&'static str, Time>,
+    pub entitlement: Entitlement,
+    goals: Vec<Goal>,
+    /// Since when each goal has been missed although nothing prevents it.
+    owed_since: BTreeMap<Goal, Time>,
+    /// When each goal was last met on any node, or was about to be.
+    met_at: BTreeMap<Goal, Time>,
+    /// Whether `ServiceDown` is in force: the deadline has passed, and nothing prevents some goal.
+    pub is_due: bool,
     /// The problems that each node's status has last shown, and when.
     statuses: BTreeMap<usize, (Time, Vec<status::problems::Problem>)>,
 }
 
-/// The stated timeouts from a fault to the recovery. A device fences one node at a time.
-pub(super) fn recovery_time(cluster: &Cluster) -> Duration {
-    let fencings =
-        if cluster.mix.fencing == Fencing::Watchdog { 2 } else { cluster.mix.nodes as u32 };
-    membership_time(cluster) * 2
-        + cluster.mix.fencing_time(&cluster.timeouts) * fencings
-        + MANAGER_TIME
-}
-
-fn configuration(cluster: &Cluster, at: usize) -> &Element {
-    cluster.hosts[at].document().unwrap_or(&cluster.hosts[at].disk)
-}
-
-fn is_wanted(cib: &Element, service: &str) -> bool {
-    service != SERVICE || !Setting::Disabled.is_on(cib)
-}
-
-/// The nodes of a partition that the configuration lets start a service.
-fn places(cluster: &Cluster, nodes: &Nodes, service: &str) -> Nodes {
-    let mut places = nodes.clone();
-    for cib in nodes.iter().map(|at| configuration(cluster, *at)) {
-        let is_blocked = !is_wanted(cib, service)
-            || cluster.all().any(|at| is_unmanaged(cib, service, at))
-            || service == SERVICE && Setting::InvalidParameter.is_on(cib);
-        let is_in_standby = |at| Setting::Standby(at).is_on(cib) && !may_end_standby(cib, at);
-        places.retain(|at| {
-            !(is_blocked || is_in_standby(*at) || service == SERVICE && keeps_off(cib, *at))
-        });
-    }
-    places.retain(|at| {
-        let machine = &cluster.machines[*at];
-        (service != BOUND || cluster.mix.only_node == Some(*at))
-            && !machine.condition.is_stopped
-            && machine.pacemaker_at <= cluster.now()
-    });
-    places
-}
-
-/// Whether the configuration forbids the partition to go on without some node, as in Pacemaker. The
-/// status must still say so.
-fn must_wait(cluster: &Cluster, nodes: &Nodes, service: &str) -> bool {
-    // Without `node-pending-timeout`, the DC waits for the probes of a member without Pacemaker.
-    let is_pending = |state: &Element| {
-        let at = state.get("uname").and_then(host_of).filter(|at| nodes.contains(at));
-        let is_probed =
-            state.descendants().any(|it| it.name() == "lrm_resource" && it.id() == Some(service));
-        !is_probed && at.is_some_and(|at| cluster.machines[at].condition.is_stopped)
-    };
-    let mut states = nodes
-        .iter()
-        .filter_map(|at| cluster.hosts[*at].document()?.child("status"))
-        .flat_map(Element::children);
-    // `shutdown-lock` keeps the history of absent nodes, and only fencing ends it.
-    let mix = &cluster.mix;
-    let is_locked = mix.shutdown_lock && mix.fencing == Fencing::None && nodes.len() < mix.nodes;
-    is_locked || states.any(is_pending)
+/// The sets of nodes of which one must provide the services.
+enum Providers {
+    /// Each has quorum or a right to it.
+    Partitions(Vec<Nodes>),
+    /// The network has no clear partitions. Each of these majorities could form a ring.
+    AnyOf(Vec<Nodes>),
 }
 
 impl Availability {
-    /// A witness with leases must have seen that a node has rejoined.
-    pub fn on_calm(&mut self, cluster: &Cluster, ring: &Nodes) {
-        let is_seen = ring.iter().any(|at| reaches_witness(cluster, *at));
-        let counts =
-            |at: &usize| cluster.responds(*at) && (is_seen || !cluster.mix.has_leases(*at));
-        self.current.extend(ring.iter().copied().filter(counts));
-    }
-
-    /// A node that is off misses the change, even if the ring has not noticed its loss.
-    pub fn on_change(&mut self, cluster: &Cluster, at: usize) {
-        if cluster.is_quorate(at) {
-            self.current.retain(|it| cluster.hosts[*it].document().is_some());
+    pub fn new(goals: Vec<Goal>) -> Availability {
+        Availability {
+            entitlement: Entitlement::default(),
+            goals,
+            owed_since: BTreeMap::new(),
+            met_at: BTreeMap::new(),
+            is_due: false,
+            statuses: BTreeMap::new(),
         }
     }
 
-    fn deserves_quorum(&self, cluster: &Cluster, nodes: &Nodes) -> bool {
-        match claim(cluster, nodes) {
-            Claim::Quorum => true,
-            Claim::Perhaps => {
-                nodes.iter().all(|at| reaches_witness(cluster, *at))
-                    && !nodes.is_disjoint(&self.current)
-            }
-            Claim::Unknown | Claim::None => false,
-        }
+    /// Whether a service is down although it could run.
+    pub fn owes(&self) -> bool {
+        !self.owed_since.is_empty()
     }
 
-    /// The witness cannot know whether its vote has reached nodes that fail at that moment.
-    fn follow_lease(&mut self, cluster: &Cluster) {
-        let lease = cluster.witness.lease();
-        let holders: Nodes = lease.members.iter().map(|id| *id as usize - 1).collect();
-        let has_failed = |at: &usize| {
-            !cluster.machines[*at].is_awake()
-                || !reaches_witness(cluster, *at)
-                || ring_of(cluster, *at) != holders
+    pub fn expects_service(&self, cluster: &Cluster, facts: &Facts, past: &Past) -> bool {
+        let providers = self.providers(cluster, facts);
+        self.goals.iter().any(|goal| able(cluster, facts, past, &providers, *goal).is_some())
+    }
+
+    pub fn deserves_quorum(&self, cluster: &Cluster, nodes: &Nodes) -> bool {
+        let is_half = || {
+            cluster.mix.votes == Votes::TwoNode
+                && claim(cluster, nodes) == Claim::Perhaps
+                && nodes.iter().all(|at| has_met_other(cluster, *at))
         };
-        if std::mem::replace(&mut self.leased_ring, lease.ring.seq) != lease.ring.seq
-            && holders.iter().all(has_failed)
-        {
-            self.current.retain(|at| holders.contains(at));
+        self.entitlement.deserves_quorum(cluster, nodes) || is_half()
+    }
+
+    fn providers(&self, cluster: &Cluster, facts: &Facts) -> Providers {
+        let mut all: Vec<Nodes> = facts.quorate_rings(cluster).cloned().collect();
+        let has_lost = |nodes: &Nodes| {
+            claim(cluster, nodes) != Claim::Quorum && all.iter().any(|it| it.is_disjoint(nodes))
+        };
+        let deserving = facts
+            .partitions
+            .iter()
+            .filter(|it| !all.contains(it) && self.deserves_quorum(cluster, it) && !has_lost(it));
+        all.extend(deserving.cloned().collect::<Vec<_>>());
+        match all.is_empty() {
+            true => Providers::AnyOf(facts.majorities(cluster)),
+            false => Providers::Partitions(all),
         }
     }
 
-    /// A job's write can reach some nodes just before a power cut, without any acknowledgement.
-    fn follow_versions(&mut self, cluster: &Cluster) {
-        let version = |at: &usize| configuration_version(configuration(cluster, *at));
-        let newest = self.current.iter().map(version).max();
-        self.current.retain(|at| cluster.machines[*at].is_on() || Some(version(at)) == newest);
-    }
-
-    fn follow_quorum(&mut self, cluster: &mut Cluster, facts: &Facts) {
-        self.follow_lease(cluster);
-        if cluster.has_jobs {
-            self.follow_versions(cluster);
-        }
-        for ring in &facts.rings {
-            let quorate = ring.iter().filter(|at| cluster.is_quorate(**at)).count();
-            // A partition that can use the vote must not lose it to one that cannot.
-            let has_better = || {
-                facts.partitions.iter().any(|it| {
-                    it.is_disjoint(ring)
-                        && it.len() >= ring.len()
-                        && self.deserves_quorum(cluster, it)
-                })
-            };
-            if quorate == ring.len() || quorate > 0 && !has_better() {
-                self.current.retain(|at| ring.contains(at));
+    /// The faults have been as they are since `from`.
+    pub fn check(&mut self, cluster: &mut Cluster, facts: &Facts, past: &Past, from: Time) {
+        self.entitlement.follow_quorum(cluster, facts);
+        let (now, providers) = (cluster.now(), self.providers(cluster, facts));
+        let (Providers::Partitions(sets) | Providers::AnyOf(sets)) = &providers;
+        let awake: Nodes = cluster.all().filter(|at| cluster.machines[*at].is_awake()).collect();
+        let is_late = now.since(from) > recovery_time(cluster);
+        self.is_due = false;
+        for goal in self.goals.clone() {
+            let is_met = sets.iter().any(|it| goal.is_met(cluster, it));
+            let able = (!is_met || is_late && !self.is_due)
+                .then(|| able(cluster, facts, past, &providers, goal))
+                .flatten();
+            self.is_due |= is_late && able.is_some();
+            let debtor = able.filter(|_| !is_met).filter(|_| {
+                let is_cut = matches!(providers, Providers::AnyOf(ref sets) if sets.len() > 1);
+                !cluster.found.excuses(SMALLER_RINGS, is_cut && awake.len() > 3)
+            });
+            if let Some(nodes) = debtor {
+                let since = from.max(*self.owed_since.entry(goal).or_insert(now));
+                check_recovery(cluster, facts, past, goal, nodes, since);
+            } else {
+                self.owed_since.remove(&goal);
             }
-            let connected = ring.iter().filter(|at| reaches_witness(cluster, **at)).count();
-            let needs_vote = cluster.mix.has_witness() && claim(cluster, ring) == Claim::Perhaps;
-            let is_outdated = !self.current.is_empty()
-                && self.current.iter().all(|at| !cluster.machines[*at].is_on());
-            let (all, found) = (cluster.mix.nodes, &mut cluster.found);
-            found.reach(Rare::WitnessDecides, needs_vote && quorate > 0);
-            found.reach(Rare::LastNode, all > 2 && ring.len() == 1 && quorate > 0);
-            found.reach(
-                Rare::HalfConnected,
-                ring.len() * 2 == all && (1..ring.len()).contains(&connected),
-            );
-            found.reach(Rare::OutdatedFirst, needs_vote && connected > 0 && is_outdated);
-            found.reach(
-                Rare::ExcludedNeeded,
-                quorate == 0 && !facts.excluded.is_empty() && ring.is_disjoint(&facts.excluded),
-            );
-        }
-    }
-
-    /// `disturbed` is the time of the last fault. Until `excused`, agents or devices may fail.
-    pub fn check(&mut self, cluster: &mut Cluster, facts: &Facts, disturbed: Time, excused: Time) {
-        self.follow_quorum(cluster, facts);
-        let (now, from) = (cluster.now(), disturbed.max(excused));
-        for service in cluster.mix.services() {
-            if let Some(at) = cluster
-                .all()
-                .find(|at| cluster.runs(*at, service) && cluster.machines[*at].is_awake())
-            {
-                self.content_at.insert(service, now);
-                count_sick_host(cluster, service, at);
-                continue;
+            if debtor.is_some() || goal.is_met(cluster, &awake) {
+                self.met_at.insert(goal, now);
             }
-            self.check_recovery(cluster, facts, service, from);
-            let since = self.content_at.get(service).map_or(from, |at| from.max(*at));
+            let since = self.met_at.get(&goal).map_or(from, |at| from.max(*at));
             if now.since(since) > recovery_time(cluster) {
-                self.check_status(cluster, service);
+                for obstacle in sets
+                    .iter()
+                    .flat_map(|it| obstacles(cluster, past, it, goal))
+                    .collect::<Vec<_>>()
+                {
+                    obstacle
+                        .exception()
+                        .into_iter()
+                        .for_each(|it| _ = cluster.found.excuses(it, true));
+                }
+                if matches!(goal, Goal::Runs(..)) {
+                    self.check_status(cluster, goal.id());
+                }
             }
+            count_sick_host(cluster, past, goal);
         }
+        cluster.found.applies(Rule::ServiceDown, self.is_due);
+        cluster.found.applies(Rule::ExclusionHarms, !facts.excluded.is_empty());
         if !cluster.has_jobs {
-            self.check_job(cluster, disturbed);
+            self.check_job(cluster, from);
         }
     }
 
-    fn check_recovery(&self, cluster: &mut Cluster, facts: &Facts, service: &str, from: Time) {
-        let deserving = facts.partitions.iter().filter(|it| self.deserves_quorum(cluster, it));
-        let can_run = |nodes: &&Nodes| {
-            !places(cluster, nodes, service).is_empty()
-                && !must_wait(cluster, nodes, service)
-                && nodes.iter().all(|at| cluster.hosts[*at].frozen_until <= cluster.now())
-        };
-        let Some(nodes) = deserving.chain(facts.quorate_rings(cluster)).find(can_run).cloned()
-        else {
-            return;
-        };
-        let what = format!("{service} is down although {} could run it", names(&nodes));
-        let is_only_excluded = !nodes.is_disjoint(&facts.excluded)
-            && nodes.len() == cluster.mix.nodes
-            && cluster.hosts.iter().all(|it| !it.is_fencing() && it.running.crashed().is_empty());
-        if is_only_excluded {
-            let limit = membership_time(cluster) + seconds(10);
-            cluster.found.lasts(
-                Rule::ExclusionHarms,
-                from,
-                limit,
-                format!("{what} without the exclusion of {}", names(&facts.excluded)),
-            );
+    /// Call it in each round in which a ring is calm.
+    pub fn check_colocations(&self, cluster: &mut Cluster, past: &Past, ring: &Nodes) {
+        for goal in &self.goals {
+            let Goal::Runs(id, Some(Need::With(leader))) = *goal else { continue };
+            let leader = Goal::of(leader);
+            let is_blocked = |it: Goal| {
+                obstacles(cluster, past, ring, it).iter().any(|it| !it.is_about_one_place())
+            };
+            let stray = ring
+                .iter()
+                .find(|at| goal.is_met_on(cluster, **at) && !leader.is_met_on(cluster, **at));
+            let stray = stray.filter(|_| !is_blocked(leader));
+            cluster.found.applies(Rule::ColocationBroken, true);
+            if let Some(at) = stray {
+                let what = format!("{id} runs on n{} without {leader}", at + 1);
+                cluster.found.lasts(Rule::ColocationBroken, Time::ZERO, seconds(15), what);
+            }
         }
-        let limit = recovery_time(cluster);
-        cluster.found.lasts(Rule::ServiceDown, from, limit, what);
     }
 
     fn read_status(&mut self, cluster: &mut Cluster, at: usize) -> &[status::problems::Problem] {
@@ -243,7 +181,7 @@ impl Availability {
     fn check_status(&mut self, cluster: &mut Cluster, service: &str) {
         for at in cluster.all() {
             let cib = configuration(cluster, at);
-            if !cluster.responds(at) || !is_wanted(cib, service) {
+            if !cluster.responds(at) || service == SERVICE && Setting::Disabled.is_on(cib) {
                 continue;
             }
             // No monitor runs then, and the status says so.
@@ -288,12 +226,65 @@ impl Availability {
     }
 }
 
-fn count_sick_host(cluster: &mut Cluster, service: &str, at: usize) {
-    let is_sick =
-        cluster.verdicts(at).iter().any(|it| it.place.node as usize == at + 1 && it.stalls >= 2);
-    if is_sick && cluster.mix.may_exclude() {
-        let is_only = places(cluster, &cluster.all().collect(), service) == Nodes::from([at]);
-        let is_unmanaged = is_unmanaged(configuration(cluster, at), service, at);
+/// A provider in which nothing prevents the goal.
+fn able<'a>(
+    cluster: &Cluster,
+    facts: &Facts,
+    past: &Past,
+    providers: &'a Providers,
+    goal: Goal,
+) -> Option<&'a Nodes> {
+    let is_able = |nodes: &&Nodes| obstacles(cluster, past, nodes, goal).is_empty();
+    match (providers, goal) {
+        // One instance is not a service, so an exclusion may stop it.
+        (Providers::Partitions(sets), Goal::Instance(at)) => sets
+            .iter()
+            .filter(is_able)
+            .find(|it| facts.rings.contains(it) && !facts.excluded.contains(&at)),
+        (Providers::AnyOf(_), Goal::Instance(_)) => None,
+        (Providers::Partitions(sets), _) => sets.iter().find(is_able),
+        (Providers::AnyOf(sets), _) => sets.first().filter(|_| sets.iter().all(|it| is_able(&it))),
+    }
+}
+
+fn check_recovery(
+    cluster: &mut Cluster,
+    facts: &Facts,
+    past: &Past,
+    goal: Goal,
+    nodes: &Nodes,
+    since: Time,
+) {
+    let what = format!("{goal} is down although {} could run it", names(nodes));
+    let is_only_excluded = !nodes.is_disjoint(&facts.excluded)
+        && nodes.len() == cluster.mix.nodes
+        && cluster.hosts.iter().all(|it| !it.is_fencing() && it.running.crashed().is_empty());
+    if is_only_excluded {
+        let plain = membership_time(cluster) + seconds(10);
+        let what = format!("{what} without the exclusion of {}", names(&facts.excluded));
+        let most = plain + past.delays(cluster, nodes, Some(goal)).map(|it| it.1).sum();
+        cluster.found.lasts(Rule::ExclusionHarms, since, most, what);
+    }
+    let waited = cluster.now().since(since);
+    let most = limit(cluster, past, Rule::ServiceDown, nodes, Some(goal), waited);
+    if waited > most {
+        let what = format!("for more than {} s, {what}", most.as_secs());
+        cluster.found.report(Rule::ServiceDown, what);
+    }
+}
+
+fn count_sick_host(cluster: &mut Cluster, past: &Past, goal: Goal) {
+    let is_sick = |at: &usize| {
+        goal.is_met_on(cluster, *at)
+            && cluster
+                .verdicts(*at)
+                .iter()
+                .any(|it| it.place.node as usize == at + 1 && it.stalls >= 2)
+    };
+    let is_service = cluster.mix.may_exclude() && matches!(goal, Goal::Runs(..));
+    if let Some(at) = cluster.all().find(is_sick).filter(|_| is_service) {
+        let is_only = places(cluster, past, &cluster.all().collect(), goal) == Nodes::from([at]);
+        let is_unmanaged = is_unmanaged(configuration(cluster, at), goal.id(), at);
         cluster.found.reach(Rare::SickOnlyNode, is_only);
         cluster.found.reach(Rare::SickInMaintenance, is_unmanaged);
     }

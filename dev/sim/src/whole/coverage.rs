@@ -18,6 +18,10 @@ macro_rules! states {
 
 states! {
     ThreeFaults = "three faults last at the same time",
+    LastingFault = "a fault lasts for more than 10 s",
+    DeadlineInFault = "the deadline for a service passes while such a fault lasts",
+    OneOfTwoProtected = "one of two nodes has a fault, and the other must not be fenced",
+    Migrated = "a service migrates",
     AllOff = "all nodes are off",
     WriteLost = "a power cut loses a write",
     BootInSplit = "a fenced node boots while the split lasts",

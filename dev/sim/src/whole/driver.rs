@@ -6,12 +6,18 @@ use rand::rngs::StdRng;
 
 use super::cluster::Cluster;
 use super::faults::Planned;
+use super::goals::Goal;
 
 /// Runs the cores of some kinds of jobs, and checks their rules. It pushes `Event::JobActs` before a
 /// step that may stop a service.
 pub(super) trait Driver {
     /// Called before the first node boots.
     fn prepare(&mut self, _cluster: &mut Cluster) {}
+
+    /// The services that `prepare` has added.
+    fn goals(&self) -> Vec<Goal> {
+        Vec::new()
+    }
 
     /// The administrator gives a random command. `random` is not the source of the faults.
     fn draw(&mut self, _cluster: &mut Cluster, _random: &mut StdRng) {}

@@ -6,7 +6,7 @@ use std::time::Duration;
 use pacemaker::controld::fsm::State;
 
 use super::cluster::Cluster;
-use super::mix::{Votes, millis};
+use super::mix::{Fencing, Votes, millis};
 use crate::node::Seen;
 
 pub(super) type Nodes = BTreeSet<usize>;
@@ -34,6 +34,27 @@ pub(super) fn reaches_witness(cluster: &Cluster, at: usize) -> bool {
     cluster.witness.is_reached_by(at) && cluster.machines[at].voter.is_some()
 }
 
+/// Whether a node's engine has been in a ring with another node since its start.
+pub(super) fn has_met_other(cluster: &Cluster, at: usize) -> bool {
+    let mut seen = cluster.world.nodes[at].seen().iter();
+    seen.any(|it| matches!(it, Seen::Config(ring) if ring.members.len() > 1))
+}
+
+/// Whether these nodes have a working way to fence the target, which may be one of them.
+pub(super) fn can_fence(cluster: &Cluster, nodes: &Nodes, target: usize) -> bool {
+    let has_device = |at: &usize| {
+        cluster.responds(*at)
+            && !cluster.machines[*at].condition.is_stopped
+            && cluster.hosts[*at].unreachable_devices.is_empty()
+    };
+    match cluster.mix.fencing {
+        Fencing::None => false,
+        Fencing::Power(_) => nodes.iter().any(has_device),
+        Fencing::PowerEach(_) => nodes.iter().filter(|at| **at != target).any(has_device),
+        Fencing::Watchdog | Fencing::SbdDisk => true,
+    }
+}
+
 /// From a fault to the new membership with its quorum.
 pub(super) fn membership_time(cluster: &Cluster) -> Duration {
     millis(
@@ -49,6 +70,8 @@ pub(super) struct Facts {
     pub rings: Vec<Nodes>,
     /// The nodes that are leaving the ring or kept out of it because they are sick.
     pub excluded: Nodes,
+    /// For each node, those with which it can exchange packets without heavy loss.
+    reached: Vec<Nodes>,
 }
 
 impl Facts {
@@ -72,17 +95,34 @@ impl Facts {
         };
         let mut partitions = agreed(&reached);
         // With heavy loss, a node is neither reachable nor gone.
-        partitions.retain(|nodes| {
-            network.sick.is_none_or(|it| it.loss[0] <= 50 || !nodes.contains(&it.node))
-        });
+        let lossy = network.sick.filter(|it| it.loss[0] > 50).map(|it| it.node);
+        partitions.retain(|nodes| lossy.is_none_or(|it| !nodes.contains(&it)));
+        let rings = agreed(&cluster.all().map(working_ring).collect::<Vec<_>>());
+        let mut reached = reached;
+        reached.iter_mut().for_each(|nodes| nodes.retain(|at| Some(*at) != lossy));
         let verdicts = cluster.all().flat_map(|at| cluster.verdicts(at));
         let out = verdicts
             .filter(|it| matches!(it.state, health::State::Leaving | health::State::Excluded));
         Facts {
             partitions,
-            rings: agreed(&cluster.all().map(working_ring).collect::<Vec<_>>()),
+            rings,
+            reached,
             excluded: out.map(|it| it.place.node as usize - 1).collect(),
         }
+    }
+
+    /// The largest sets of nodes that all reach each other, and have enough votes of their own.
+    pub fn majorities(&self, cluster: &Cluster) -> Vec<Nodes> {
+        let of_bits = |bits: u32| cluster.all().filter(|at| bits >> at & 1 == 1).collect::<Nodes>();
+        let all: Vec<Nodes> = (1u32..1 << self.reached.len())
+            .filter(|bits| bits.count_ones() as usize * 2 > cluster.mix.nodes)
+            .map(of_bits)
+            .filter(|nodes| nodes.iter().all(|at| nodes.is_subset(&self.reached[*at])))
+            .filter(|nodes| claim(cluster, nodes) == Claim::Quorum)
+            .collect();
+        let is_largest =
+            |nodes: &&Nodes| all.iter().all(|it| it == *nodes || !it.is_superset(nodes));
+        all.iter().filter(is_largest).cloned().collect()
     }
 
     pub fn quorate_rings(&self, cluster: &Cluster) -> impl Iterator<Item = &Nodes> {
@@ -113,10 +153,7 @@ pub(super) fn claim(cluster: &Cluster, nodes: &Nodes) -> Claim {
     let (size, (all, votes)) = (nodes.len(), cluster.setups[*nodes.first().unwrap_or(&0)].votes);
     let has_mixed_votes = nodes.iter().any(|at| cluster.setups[*at].has_mixed_votes);
     let has_client = nodes.iter().any(|at| cluster.setups[*at].device.is_some());
-    let has_met = |at: &usize| {
-        let mut seen = cluster.world.nodes[*at].seen().iter();
-        seen.any(|it| matches!(it, Seen::Config(ring) if ring.members.len() > 1))
-    };
+    let has_met = |at: &usize| has_met_other(cluster, *at);
     match votes {
         _ if nodes.iter().any(|at| cluster.setups[*at].votes != (all, votes)) => Claim::Unknown,
         Votes::Lms if size * 2 < all && has_mixed_votes => Claim::Unknown,

@@ -42,6 +42,8 @@ pub(super) enum Fault {
     DiskHangs(usize),
     ClockStep(usize, i64),
     DevicesFail(usize),
+    /// The fence agents on this node time out.
+    DevicesHang(usize),
     /// Only its monitor notices.
     ServiceDies,
     Event(HostEvent),
@@ -74,10 +76,27 @@ impl Planned {
         Planned { fault, from, until: from + span, may_harm: true }
     }
 
-    /// Whether the run may move its end.
-    pub fn is_open_ended(&self) -> bool {
+    /// Whether it is a state, and not a moment or a short outage.
+    pub fn is_lasting(&self) -> bool {
         self.until.since(self.from) > seconds(10)
-            && !matches!(self.fault, Fault::Frozen(_) | Fault::DiskHangs(_))
+    }
+
+    /// Whether the run may end it early.
+    pub fn is_open_ended(&self) -> bool {
+        self.is_lasting() && !matches!(self.fault, Fault::Frozen(_) | Fault::DiskHangs(_))
+    }
+
+    /// Moves its end, also where the host has a copy of that time.
+    pub fn prolong(&mut self, cluster: &mut Cluster, span: Duration) {
+        let copy = match self.fault {
+            Fault::Frozen(at) => Some(&mut cluster.hosts[at].frozen_until),
+            Fault::DiskHangs(at) => Some(&mut cluster.hosts[at].disk_busy_until),
+            Fault::EngineStopped(at) => Some(&mut cluster.machines[at].engine_at),
+            _ => None,
+        };
+        let until = self.until + span;
+        copy.into_iter().filter(|it| **it == self.until).for_each(|it| *it = until);
+        self.until = until;
     }
 }
 
@@ -145,6 +164,11 @@ pub(super) fn draw(cluster: &mut Cluster, family: Family) -> Vec<Planned> {
     let alone = Fault::Split { side: [at].into(), is_one_way: false };
     match (family, random.random_range(0..8)) {
         (Family::Power, 0) => each(&Fault::PowerCut),
+        // After the boot, only the engine starts.
+        (Family::Power, 1) if mix.nodes > 1 => {
+            [during(Fault::PowerCut(at), millis(200)), lasting(Fault::PacemakerStopped(at))]
+                .concat()
+        }
         (Family::Power, _) => lasting(Fault::PowerCut(at)),
         (Family::Split, 0) if mix.nodes > 2 => lasting(Fault::Pair(at, (at + 1) % mix.nodes)),
         (Family::Split, 1) => lasting(alone),
@@ -182,17 +206,24 @@ pub(super) fn draw(cluster: &mut Cluster, family: Family) -> Vec<Planned> {
         (Family::Daemon, 1 | 2) => lasting(Fault::Frozen(at)),
         (Family::Daemon, _) => once(Fault::DaemonKilled(at, pick(random, &Daemon::ALL))),
         (Family::Host, 0..2) => lasting(Fault::DiskHangs(at)),
-        (Family::Host, 2..5)
-            if matches!(mix.fencing, Fencing::Power(_) | Fencing::PowerEach(_)) =>
-        {
-            lasting(Fault::DevicesFail(at))
-        }
+        (Family::Host, 2 | 3) if mix.has_power_devices() => lasting(Fault::DevicesFail(at)),
+        (Family::Host, 4) if mix.has_power_devices() => lasting(Fault::DevicesHang(at)),
         (Family::Host, 5 | 6) if mix.has_remote => lasting(Fault::RemoteCrash),
         (Family::Host, _) => once(Fault::ClockStep(at, pick(random, &[-36_000, -40, 40, 36_000]))),
         (Family::Service, 0) => each(&|at| Fault::Agent(at, SERVICE, "start", AgentFault::Fails)),
         (Family::Service, 1) if mix.cloned != Cloned::None => {
             let action = if mix.cloned == Cloned::Plain { "start" } else { "promote" };
-            each(&|at| Fault::Agent(at, CLONED, action, AgentFault::Slow(seconds(15))))
+            match random.random() {
+                true => each(&|at| Fault::Agent(at, CLONED, action, AgentFault::Slow(seconds(15)))),
+                false => lasting(Fault::Agent(at, CLONED, action, AgentFault::Fails)),
+            }
+        }
+        (Family::Service, 2) if mix.may_migrate() => {
+            let action = pick(random, &["migrate_to", "migrate_from"]);
+            let how = pick(random, &[AgentFault::Fails, AgentFault::Hangs]);
+            let mut faults = each(&|at| Fault::Agent(at, SERVICE, action, how));
+            faults.push(planned(Fault::Setting(Setting::Standby(at)), millis(100), spans[0]));
+            faults
         }
         (Family::Service, 2..5) => {
             let how = pick(
@@ -232,7 +263,11 @@ pub(super) fn draw(cluster: &mut Cluster, family: Family) -> Vec<Planned> {
             .filter(|it| *it != at)
             .flat_map(|it| lasting(Fault::Setting(Setting::Standby(it))))
             .collect(),
-        (Family::Standby, 3..6) => lasting(Fault::PacemakerStopped(at)),
+        (Family::Standby, 3) => vec![
+            planned(Fault::PacemakerStopped(at), Duration::ZERO, spans[0] + seconds(6)),
+            planned(Fault::EngineStopped(at), seconds(6), spans[0]),
+        ],
+        (Family::Standby, 4 | 5) => lasting(Fault::PacemakerStopped(at)),
         (Family::Standby, _) => lasting(Fault::Setting(Setting::Standby(at))),
         (Family::Command, 0 | 1) if mix.fencing != Fencing::None => once(Fault::Fence(at)),
         (Family::Command, 2) => once(Fault::Refresh),
@@ -291,6 +326,9 @@ fn stop_engine(cluster: &mut Cluster, at: usize, until: Time) {
 pub(super) fn end(cluster: &mut Cluster, fault: &Fault) -> Option<Planned> {
     match *fault {
         Fault::RemoteCrash => cluster.remotes.power_on(REMOTE),
+        Fault::EngineStopped(at) if cluster.machines[at].has_stopped_cleanly => {
+            cluster.machines[at].engine_at = cluster.now()
+        }
         Fault::Setting(setting) => {
             // The manual advises a refresh before the end of maintenance.
             let is_maintenance = matches!(
@@ -345,8 +383,9 @@ pub(super) fn apply(cluster: &mut Cluster, active: &[Planned]) {
         let has = |fault: fn(usize) -> Fault| active.iter().any(|it| it.fault == fault(at));
         cluster.witness.paths[at].is_cut = has(Fault::WitnessCut);
         cluster.world.nodes[at].disk_hangs = has(Fault::DiskHangs);
-        let failing =
-            cluster.mix.devices(&cluster.timeouts).into_iter().filter(|_| has(Fault::DevicesFail));
+        cluster.hosts[at].devices_hang = has(Fault::DevicesHang);
+        let is_cut_off = has(Fault::DevicesFail) || has(Fault::DevicesHang);
+        let failing = cluster.mix.devices(&cluster.timeouts).into_iter().filter(|_| is_cut_off);
         cluster.hosts[at].unreachable_devices = failing.map(|it| it.id).collect();
         let condition = Condition {
             is_unplugged: has(Fault::PowerCut),

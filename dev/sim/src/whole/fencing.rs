@@ -1,17 +1,31 @@
 //! The rules about who may be fenced, and about what fencing proves.
 
+use std::collections::BTreeMap;
+
 use base::Time;
 
+use super::availability::Availability;
 use super::cluster::{Cause, Cluster, Event};
-use super::coverage::Rare;
+use super::coverage::{Exception, Rare};
 use super::facts::{Claim, Facts, Nodes, claim, membership_time, names, reaches_witness, ring_of};
 use super::faults::Fault;
-use super::mix::NoQuorum;
+use super::mix::{Fencing, NoQuorum};
 use crate::rule::Rule;
+
+const fn healthy(when: &'static str) -> Exception {
+    Exception { rule: Rule::HealthyFenced, when }
+}
+
+const LOSES_QUORUM: Exception =
+    healthy("nodes reset themselves without quorum, and the healthy ones lack the votes");
+const MAY_LOSE: Exception = healthy("the network is cut, and the healthy nodes are not a majority");
+const IGNORES_QUORUM: Exception = healthy("with `no-quorum-policy=ignore`, the network is cut");
 
 pub(super) struct FencingRules {
     /// The nodes that have had a fault of their own since they were last in a calm cluster.
     suspects: Nodes,
+    /// Those of them that have had no fault themselves, each with the reason.
+    exposed: BTreeMap<usize, Exception>,
     /// The targets of an administrator's requests.
     requested: Nodes,
     /// For each fenced node, the survivors that it has not rejoined.
@@ -20,10 +34,22 @@ pub(super) struct FencingRules {
     idle_at: Vec<Time>,
 }
 
+fn resets_itself(cluster: &Cluster) -> bool {
+    cluster.mix.fencing == Fencing::Watchdog || cluster.mix.no_quorum == NoQuorum::Suicide
+}
+
+/// Whether the network separates two nodes that are on. The ring may then split anywhere.
+fn has_cut(cluster: &Cluster) -> bool {
+    let network = &cluster.world.network;
+    let on = || cluster.all().filter(|it| cluster.machines[*it].is_on());
+    on().any(|a| network.sick.is_some_and(|it| it.node == a) || on().any(|b| network.blocked[a][b]))
+}
+
 impl FencingRules {
     pub fn new(nodes: usize) -> FencingRules {
         FencingRules {
             suspects: (0..nodes).collect(),
+            exposed: BTreeMap::new(),
             requested: Nodes::new(),
             survivors: vec![Nodes::new(); nodes],
             idle_at: vec![Time::ZERO; nodes],
@@ -36,7 +62,9 @@ impl FencingRules {
         let mix = &cluster.mix;
         match *fault {
             // Its vote ends with the connection.
-            Fault::ConnectionReset(at) if !mix.has_leases(at) => self.suspects.extend(0..mix.nodes),
+            Fault::ConnectionReset(at) if !mix.has_leases(at) && resets_itself(cluster) => {
+                cluster.all().for_each(|it| self.expose(it, LOSES_QUORUM))
+            }
             Fault::Pair(a, b) => self.suspects.extend([a, b]),
             Fault::Split { ref side, .. } => self.suspects.extend(side),
             Fault::Fence(at) => {
@@ -53,21 +81,45 @@ impl FencingRules {
 
     pub fn on_calm(&mut self, ring: &Nodes) {
         self.suspects.retain(|at| !ring.contains(at));
+        self.exposed.retain(|at, _| !ring.contains(at));
         self.requested.clear();
     }
 
-    pub fn check(&mut self, cluster: &mut Cluster, facts: &Facts) {
-        self.suspects.extend(cluster.all().filter(|at| !cluster.responds(*at)));
-        let healthy: Nodes = cluster.all().filter(|at| !self.suspects.contains(at)).collect();
-        let has_votes = claim(cluster, &healthy) == Claim::Quorum
-            || healthy.iter().all(|at| reaches_witness(cluster, *at));
-        // Without a healthy majority, any node may lose.
-        if healthy.len() * 2 <= cluster.mix.nodes
-            || !has_votes
-            || cluster.mix.no_quorum == NoQuorum::Ignore
-        {
-            self.suspects.extend(healthy);
+    fn expose(&mut self, at: usize, why: Exception) {
+        if self.suspects.insert(at) {
+            self.exposed.insert(at, why);
         }
+    }
+
+    /// Finds the nodes that may be reset without a fault of their own.
+    fn follow_healthy(&mut self, cluster: &Cluster, availability: &Availability) {
+        let healthy: Nodes = cluster.all().filter(|at| !self.suspects.contains(at)).collect();
+        let is_majority = healthy.len() * 2 > cluster.mix.nodes;
+        let has_votes = match is_majority {
+            true => {
+                claim(cluster, &healthy) == Claim::Quorum
+                    || healthy.iter().all(|at| reaches_witness(cluster, *at))
+            }
+            false => availability.deserves_quorum(cluster, &healthy),
+        };
+        let has_rival = has_cut(cluster);
+        for &at in &healthy {
+            if !has_votes && resets_itself(cluster) {
+                self.expose(at, LOSES_QUORUM);
+            } else if has_rival && !(is_majority && has_votes) {
+                self.expose(at, MAY_LOSE);
+            } else if has_rival && cluster.mix.no_quorum == NoQuorum::Ignore {
+                self.expose(at, IGNORES_QUORUM);
+            }
+        }
+    }
+
+    pub fn check(&mut self, cluster: &mut Cluster, facts: &Facts, availability: &Availability) {
+        self.suspects.extend(cluster.all().filter(|at| !cluster.responds(*at)));
+        self.follow_healthy(cluster, availability);
+        let (nodes, suspects) = (cluster.mix.nodes, self.suspects.len());
+        cluster.found.applies(Rule::HealthyFenced, suspects < cluster.hosts.len());
+        cluster.found.reach(Rare::OneOfTwoProtected, nodes == 2 && suspects == 1);
         if let Some(at) = facts.excluded.difference(&self.suspects).next() {
             cluster
                 .found
@@ -106,6 +158,9 @@ impl FencingRules {
                 cluster.found.reach(Rare::BootInSplit, is_cut_off);
             }
             Event::Reset(cause) => {
+                if let Some(why) = self.exposed.remove(&at) {
+                    cluster.found.excuses(why, cause != Cause::Fault);
+                }
                 if self.suspects.insert(at) && cause != Cause::Fault {
                     cluster.found.report(
                         Rule::HealthyFenced,

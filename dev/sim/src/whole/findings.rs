@@ -59,6 +59,12 @@ impl Findings {
         }
     }
 
+    /// For how long `lasts` has been noting a condition.
+    pub fn has_lasted(&self, rule: Rule, not_before: Time, what: &str) -> Duration {
+        let since = self.lasting.get(&(rule, what.to_owned())).map_or(self.now, |it| it.0);
+        self.now.since(not_before.max(since))
+    }
+
     /// Forgets the conditions that this round has not noted.
     pub fn end_round(&mut self) {
         self.lasting.retain(|_, (_, seen)| *seen == self.now);

@@ -9,17 +9,20 @@ use std::time::Duration;
 use base::Time;
 use pacemaker::controld::fsm::State;
 
-use super::availability::{Availability, recovery_time};
+use super::availability::{Availability, STATUS_TIME};
 use super::behaviours::{self, Round};
 use super::changes::Changes;
-use super::cib_jobs::stays_broken;
 use super::cluster::{Cause, Cluster, Event};
-use super::commands::{Setting, has_failed_stop, is_unmanaged};
-use super::coverage::Rare;
+use super::commands::is_unmanaged;
+use super::coverage::{Exception, Rare};
+use super::delays::{limit, recovery_time};
 use super::facts::{Claim, Facts, Nodes, claim, has_joined, membership_time, names, ring_of};
 use super::faults::{Fault, Planned};
 use super::fencing::FencingRules;
+use super::goals::{Goal, Need};
 use super::mix::{Fencing, NoQuorum, Votes, millis, seconds};
+use super::obstacles::configuration;
+use super::past::Past;
 use super::witness::State as WitnessState;
 use crate::rule::Rule;
 use crate::stack::check::{difference, promoted};
@@ -36,6 +39,25 @@ const RUNS_MAX: usize = 60;
 const STARTS_MAX: usize = 30;
 const RATE_WINDOW: Duration = seconds(10);
 
+const NO_FENCING: Exception = Exception { rule: Rule::ActiveTwice, when: "fencing is off" };
+const FORKED: Exception = Exception {
+    rule: Rule::ActiveTwice,
+    when: "with `no-quorum-policy=ignore`, a fenced node has booted into a split",
+};
+const SPLIT_LOCK: Exception =
+    Exception { rule: Rule::LockedTwice, when: "`two_node` without fencing" };
+const LATE_LOCK: Exception = Exception {
+    rule: Rule::LockedTwice,
+    when: "a holder that is not fenced has two changes of the membership to release it",
+};
+const FAILED_STOP: Exception =
+    Exception { rule: Rule::RunsWithoutQuorum, when: "a stop may have failed in that ring" };
+
+const LOST_USER: Exception = Exception {
+    rule: Rule::RunsWithoutQuorum,
+    when: "an order constraint stops it after a resource on a lost node",
+};
+
 pub(super) struct Judge {
     fencing: FencingRules,
     availability: Availability,
@@ -43,10 +65,15 @@ pub(super) struct Judge {
     behaviours: Vec<Box<dyn behaviours::Rules>>,
     /// The last start or end of a fault that may do harm.
     disturbed: Time,
-    /// Until then, a fault of an agent or device, or `shutdown-lock`, may keep a service down.
-    excused: Time,
-    /// The nodes that an administrator has stopped, and that have not joined again.
-    stopped: Nodes,
+    /// Likewise, but a node that boots again and again counts only once.
+    steady_since: Time,
+    /// The nodes that have booted, and those that have started Pacemaker, since the last fault.
+    booted: Nodes,
+    started: Nodes,
+    goals: Vec<Goal>,
+    past: Past,
+    /// The last failure of an agent.
+    failed_at: Time,
     /// The end of the last restart of the witness or a client.
     restarted: Time,
     /// When a daemon was last killed or frozen.
@@ -79,15 +106,19 @@ fn rate(times: &mut Vec<Time>, now: Time) -> usize {
 }
 
 impl Judge {
-    pub fn new(nodes: usize) -> Judge {
+    pub fn new(nodes: usize, goals: Vec<Goal>) -> Judge {
         Judge {
             fencing: FencingRules::new(nodes),
-            availability: Availability::default(),
+            availability: Availability::new(goals.clone()),
             changes: Changes::default(),
             behaviours: behaviours::all(),
             disturbed: Time::ZERO,
-            excused: Time::ZERO,
-            stopped: Nodes::new(),
+            steady_since: Time::ZERO,
+            booted: Nodes::new(),
+            started: Nodes::new(),
+            goals,
+            past: Past::default(),
+            failed_at: Time::ZERO,
             restarted: Time::ZERO,
             daemon_failed: None,
             stumbles: Vec::new(),
@@ -104,14 +135,51 @@ impl Judge {
         self.calm.is_some()
     }
 
+    /// Whether `ServiceDown` is in force.
+    pub fn is_due(&self) -> bool {
+        self.availability.is_due
+    }
+
+    /// Whether some service runs or could run.
+    pub fn expects_service(&self, cluster: &Cluster) -> bool {
+        self.availability.expects_service(cluster, &Facts::read(cluster), &self.past)
+    }
+
+    /// Whether all rules have had their time since the last fault, and have passed.
+    pub fn has_judged(&self, cluster: &Cluster) -> bool {
+        cluster.now().since(self.steady_since) > recovery_time(cluster) + STATUS_TIME
+            && !self.availability.owes()
+    }
+
+    /// Whether the time for a complete recovery is over.
+    pub fn is_overdue(&self, cluster: &mut Cluster) -> bool {
+        let (waited, all) = (cluster.now().since(self.steady_since), cluster.all().collect());
+        waited > limit(cluster, &self.past, Rule::NotRecovered, &all, None, waited)
+    }
+
+    pub fn past(&self) -> &Past {
+        &self.past
+    }
+
     pub fn disturb(&mut self, now: Time) {
-        (self.disturbed, self.idle, self.calm) = (now, None, None);
+        (self.disturbed, self.steady_since, self.idle, self.calm) = (now, now, None, None);
+        self.booted.clear();
+        self.started.clear();
+    }
+
+    /// A failed action justifies a recovery, but does not give it more time.
+    fn follow_failures(&mut self, cluster: &Cluster) {
+        let failures = cluster.hosts.iter().flat_map(|it| it.running.failures());
+        if let Some(at) = failures.map(|it| it.2).max().filter(|at| *at > self.failed_at) {
+            (self.failed_at, self.idle, self.calm) = (at, None, None);
+        }
     }
 
     /// Call it at the start of a fault. Returns whether the fault, and its end, may do harm.
     pub fn on_fault(&mut self, cluster: &mut Cluster, planned: &Planned) -> bool {
         let now = cluster.now();
         self.fencing.on_fault(cluster, &planned.fault);
+        self.past.on_fault(now, &planned.fault);
         self.behaviours.iter_mut().for_each(|it| it.on_fault(cluster, planned));
         let stumbling = match planned.fault {
             Fault::Pause(at) => Some(at),
@@ -158,6 +226,8 @@ impl Judge {
     pub fn check_events(&mut self, cluster: &mut Cluster) {
         let now = cluster.now();
         for (at, event) in std::mem::take(&mut cluster.events) {
+            self.follow_failures(cluster);
+            self.past.on_event(at, &event);
             self.fencing.on_event(cluster, at, &event);
             self.behaviours.iter_mut().for_each(|it| it.on_event(cluster, at, &event));
             let is_calm = self.calm.as_ref().is_some_and(|it| it.contains(&at));
@@ -179,7 +249,10 @@ impl Judge {
                         format!("{name} is reset without a cause"),
                     );
                 }
-                Event::Acted(_, id) if !self.has_forked => check_active_twice(cluster, &id),
+                Event::Acted(action, id) => {
+                    cluster.found.reach(Rare::Migrated, action == "migrate_from");
+                    check_active_twice(cluster, &id, self.has_forked);
+                }
                 Event::Starts(id) if rate(&mut self.starts, now) > STARTS_MAX => {
                     cluster
                         .found
@@ -205,18 +278,28 @@ impl Judge {
                 }
                 Event::Acknowledged(client) => {
                     self.changes.on_acknowledged(cluster, at, client);
-                    self.availability.on_change(cluster, at);
+                    self.availability.entitlement.on_change(cluster, at);
                 }
                 Event::SettingChanged => {
                     self.changes.on_setting(cluster, at);
-                    self.availability.on_change(cluster, at);
+                    self.availability.entitlement.on_change(cluster, at);
                 }
-                // The start of a node outside the calm ring justifies no action in that ring.
-                Event::PacemakerStarted | Event::Booted if !is_calm && self.is_calm() => {
-                    self.disturbed = now
+                Event::PacemakerStarted | Event::Booted => {
+                    let nodes = match event {
+                        Event::Booted => &mut self.booted,
+                        _ => &mut self.started,
+                    };
+                    if nodes.insert(at) {
+                        self.steady_since = now;
+                    }
+                    self.disturbed = now;
+                    // The start of a node outside the calm ring justifies no action in that ring.
+                    if is_calm || !self.is_calm() {
+                        (self.idle, self.calm) = (None, None);
+                    }
                 }
-                Event::VotesChanged => self.disturbed = now,
-                Event::PacemakerStarted | Event::Booted | Event::JobActs => self.disturb(now),
+                Event::VotesChanged => (self.disturbed, self.steady_since) = (now, now),
+                Event::JobActs => self.disturb(now),
                 _ => {}
             }
         }
@@ -224,12 +307,16 @@ impl Judge {
 
     pub fn check_round(&mut self, cluster: &mut Cluster, active: &[Planned]) {
         let facts = Facts::read(cluster);
-        self.follow_excuses(cluster, active);
+        self.follow_failures(cluster);
+        self.past.follow(cluster, &self.goals);
+        self.availability.check(cluster, &facts, &self.past, self.steady_since);
         self.follow_calm(cluster, &facts);
+        if let Some(ring) = &self.calm {
+            self.availability.check_colocations(cluster, &self.past, ring);
+        }
         active.iter().for_each(|it| self.fencing.on_fault(cluster, &it.fault));
-        self.fencing.check(cluster, &facts);
+        self.fencing.check(cluster, &facts, &self.availability);
         self.changes.check(cluster, &facts);
-        self.availability.check(cluster, &facts, self.disturbed, self.excused);
         let round =
             Round { facts: &facts, active, disturbed: self.disturbed, calm: self.calm.as_ref() };
         self.behaviours.iter_mut().for_each(|it| it.on_round(cluster, &round));
@@ -239,7 +326,13 @@ impl Judge {
             check_cores(cluster, at);
             self.check_progress(cluster, &facts, at);
         }
-        let found = &mut cluster.found;
+        let (found, is_lasting) = (&mut cluster.found, active.iter().any(Planned::is_lasting));
+        found.applies(Rule::ActiveTwice, cluster.mix.has_fencing() && !self.has_forked);
+        found.applies(Rule::RestartedForNothing, self.is_calm());
+        found.applies(Rule::CibsDiffer, self.is_calm());
+        found.reach(Rare::LeftActive, !self.past.left_active.is_empty());
+        found.reach(Rare::LastingFault, is_lasting);
+        found.reach(Rare::DeadlineInFault, is_lasting && self.is_due());
         found.reach(Rare::ThreeFaults, active.len() >= 3);
         found.reach(Rare::Excluded, !facts.excluded.is_empty());
         found.reach(
@@ -247,36 +340,6 @@ impl Judge {
             !active.is_empty() && cluster.machines.iter().all(|it| !it.is_on()),
         );
         found.end_round();
-    }
-
-    fn follow_excuses(&mut self, cluster: &mut Cluster, active: &[Planned]) {
-        let now = cluster.now();
-        self.stopped.retain(|at| {
-            !has_joined(cluster, *at)
-                || !cluster.is_quorate(*at)
-                || cluster.machines[*at].pacemakerd.as_ref().is_some_and(|it| it.is_stopping())
-        });
-        self.stopped.extend(cluster.all().filter(|at| cluster.machines[*at].condition.is_stopped));
-        self.stopped.retain(|at| *at < cluster.mix.nodes);
-        let is_left_active = cluster.all().any(|at| {
-            cluster.machines[at].has_stopped_cleanly
-                && !cluster.hosts[at].running.resources().is_empty()
-        });
-        cluster.found.reach(Rare::LeftActive, is_left_active);
-        let is_invalid = cluster
-            .hosts
-            .iter()
-            .filter_map(|it| it.document())
-            .any(|cib| Setting::InvalidParameter.is_on(cib) || stays_broken(cib));
-        if is_invalid
-            || active.iter().any(|it| {
-                matches!(it.fault, Fault::Agent(..) | Fault::DevicesFail(_) | Fault::RemoteCrash)
-            })
-        {
-            self.excused = now + FAILURE_TIME;
-        } else if cluster.mix.shutdown_lock && !self.stopped.is_empty() {
-            self.excused = self.excused.max(now);
-        }
     }
 
     fn follow_calm(&mut self, cluster: &mut Cluster, facts: &Facts) {
@@ -291,7 +354,7 @@ impl Judge {
         self.stumbles.retain(|(_, end)| now.since(*end) <= knet::quality::WINDOW);
         let is_sick = |at: &usize| self.stumbles.iter().filter(|it| it.0 == *at).count() >= 2;
         let ring = facts.quorate_rings(cluster).find(|it| {
-            now > self.excused && !it.iter().any(is_sick) && is_idle(cluster, facts, it)
+            !self.availability.owes() && !it.iter().any(is_sick) && is_idle(cluster, facts, it)
         });
         if self.idle.as_ref().map(|it| &it.0) != ring {
             self.idle = ring.map(|it| (it.clone(), now));
@@ -303,7 +366,8 @@ impl Judge {
         };
         cluster.log(format_args!("{} is calm", names(&ring)));
         self.fencing.on_calm(&ring);
-        self.availability.on_calm(cluster, &ring);
+        self.availability.entitlement.on_calm(cluster, &ring);
+        self.past.on_calm(cluster, &ring, &self.goals);
         self.has_forked &= ring.len() < cluster.mix.nodes;
         self.calm = Some(ring);
     }
@@ -311,6 +375,9 @@ impl Judge {
     fn check_rings(&self, cluster: &mut Cluster, facts: &Facts) {
         let (limit, from) = (millis(cluster.timeouts.detection), self.disturbed);
         for ring in facts.rings.iter().filter(|it| facts.partitions.contains(it)) {
+            let waited = cluster.now().since(from);
+            cluster.found.applies(Rule::GroupUntrue, waited > limit);
+            cluster.found.applies(Rule::QuorumUntrue, waited > seconds(1));
             if let Some((at, daemon)) = cluster.groups.misinformed(ring) {
                 cluster.found.lasts(
                     Rule::GroupUntrue,
@@ -370,6 +437,7 @@ impl Judge {
         let holders: Nodes = cluster.all().filter(holds).collect();
         let is_away = holders.iter().any(|at| ring_of(cluster, *at).len() < cluster.mix.nodes);
         cluster.found.reach(Rare::LockWithoutAll, is_away);
+        cluster.found.applies(Rule::LockedTwice, !holders.is_empty());
         if holders.len() < 2 {
             return;
         }
@@ -379,57 +447,71 @@ impl Judge {
             && (self.was_joined || cluster.mix.votes != Votes::TwoNode)
         {
             cluster.found.report(Rule::LockedTwice, what);
-        } else if cluster.mix.votes != Votes::TwoNode || cluster.mix.has_fencing() {
+        } else if !cluster
+            .found
+            .excuses(SPLIT_LOCK, cluster.mix.votes == Votes::TwoNode && !cluster.mix.has_fencing())
+        {
+            cluster.found.excuses(LATE_LOCK, true);
             let limit = membership_time(cluster) * 2;
             cluster.found.lasts(Rule::LockedTwice, self.disturbed, limit, what);
         }
     }
 
     fn check_progress(&self, cluster: &mut Cluster, facts: &Facts, at: usize) {
-        let (from, limit, host) =
-            (self.disturbed.max(self.excused), recovery_time(cluster), &cluster.hosts[at]);
-        let Some((cib, ring)) = host.document().zip(facts.rings.iter().find(|it| it.contains(&at)))
-        else {
-            return;
-        };
-        if ring.iter().any(|it| cluster.hosts[*it].frozen_until > cluster.now()) {
-            return;
-        }
+        let ring = facts.rings.iter().find(|it| it.contains(&at));
+        let Some(ring) = ring.filter(|_| cluster.responds(at)) else { return };
         let must_stop =
             matches!(cluster.mix.no_quorum, NoQuorum::Stop | NoQuorum::Demote | NoQuorum::Suicide)
                 && ring.iter().all(|it| !cluster.is_quorate(*it));
-        let running = cluster
-            .mix
-            .services()
-            .filter(|id| cluster.runs(at, id))
-            .chain(host.running.is_promoted().then_some(CLONED));
-        // Only fencing ends a resource whose stop has failed.
-        let has_failed = |id: &str| has_failed_stop(cib, id);
-        if must_stop
-            && let Some(id) = running
-                .into_iter()
-                .find(|id| cluster.all().all(|it| !is_unmanaged(cib, id, it)) && !has_failed(id))
-        {
-            cluster.found.lasts(
-                Rule::RunsWithoutQuorum,
-                from,
-                limit,
-                format!("{} runs {id} without quorum", host.name),
-            );
-        }
-        let Some(controller) = host.controller() else { return };
-        match (controller.state(), controller.transition()) {
-            (State::Idle | State::NotDc, _) => {}
-            (state, transition) => {
-                let what = format!(
-                    "{} stays in {}, transition {:?}",
-                    host.name,
-                    state.as_str(),
-                    transition.map(|it| it.0)
-                );
-                cluster.found.lasts(Rule::TransitionStuck, from, limit, what);
+        let is_late = cluster.now().since(self.steady_since) > recovery_time(cluster);
+        cluster.found.applies(Rule::RunsWithoutQuorum, must_stop && is_late);
+        cluster.found.applies(Rule::TransitionStuck, is_late);
+        let services = self.goals.iter().filter(|it| must_stop && !matches!(it, Goal::Instance(_)));
+        for goal in services {
+            let (cib, mix) = (configuration(cluster, at), cluster.mix);
+            let related =
+                || mix.services().chain([goal.id()]).filter(|id| goal.is_ordered_with(&mix, id));
+            let is_held = |id| cluster.all().any(|it| is_unmanaged(cib, id, it));
+            if !goal.is_met_on(cluster, at) || related().any(is_held) {
+                continue;
+            }
+            // Only fencing ends a resource whose stop has failed.
+            let has_failed = |id| ring.iter().any(|it| self.past.has_failed_stop(cluster, *it, id));
+            let has_failed = related().any(has_failed);
+            let is_used = |user: &Goal| {
+                matches!(user, Goal::Runs(_, Some(Need::After(id))) if *id == goal.id())
+                    && cluster.all().any(|it| !ring.contains(&it) && self.past.may_host(*user, it))
+            };
+            let has_lost_user = self.goals.iter().any(is_used);
+            let found = &mut cluster.found;
+            if !found.excuses(FAILED_STOP, has_failed) && !found.excuses(LOST_USER, has_lost_user) {
+                let what = format!("n{} runs {goal} without quorum", at + 1);
+                self.lasts(cluster, Rule::RunsWithoutQuorum, ring, Some(*goal), what);
             }
         }
+        let Some(controller) = cluster.hosts[at].controller() else { return };
+        if !matches!(controller.state(), State::Idle | State::NotDc) {
+            let work = match controller.transition() {
+                Some((id, ..)) => format!("in transition {id}"),
+                None => format!("after plan {}", cluster.hosts[at].plans),
+            };
+            let what = format!("n{} stays in {}, {work}", at + 1, controller.state().as_str());
+            self.lasts(cluster, Rule::TransitionStuck, ring, None, what);
+        }
+    }
+
+    /// Notes a condition that a ring must end within its recovery time.
+    fn lasts(
+        &self,
+        cluster: &mut Cluster,
+        rule: Rule,
+        ring: &Nodes,
+        goal: Option<Goal>,
+        what: String,
+    ) {
+        let waited = cluster.found.has_lasted(rule, self.steady_since, &what);
+        let most = limit(cluster, &self.past, rule, ring, goal, waited);
+        cluster.found.lasts(rule, self.steady_since, most, what);
     }
 }
 
@@ -461,7 +543,7 @@ fn is_idle(cluster: &Cluster, facts: &Facts, ring: &Nodes) -> bool {
         })
 }
 
-fn check_active_twice(cluster: &mut Cluster, id: &str) {
+fn check_active_twice(cluster: &mut Cluster, id: &str, has_forked: bool) {
     let places: Vec<&str> = match id {
         CLONED => promoted(&cluster.hosts, &cluster.remotes).collect(),
         _ => cluster
@@ -471,11 +553,15 @@ fn check_active_twice(cluster: &mut Cluster, id: &str) {
             .chain(cluster.remotes.runs(id))
             .collect(),
     };
+    if places.len() < 2 {
+        return;
+    }
+    let what = format!("{id} is active on {}", places.join(" and on "));
     // Without fencing, the cluster only assumes that a lost node is off.
-    if places.len() > 1 && cluster.mix.fencing != Fencing::None {
-        cluster
-            .found
-            .report(Rule::ActiveTwice, format!("{id} is active on {}", places.join(" and on ")));
+    let found = &mut cluster.found;
+    if !found.excuses(NO_FENCING, !cluster.mix.has_fencing()) && !found.excuses(FORKED, has_forked)
+    {
+        found.report(Rule::ActiveTwice, what);
     }
 }
 

@@ -11,11 +11,15 @@ use witness::conf::{Request, with_witness};
 use xml::Element;
 
 use crate::engine::conf_text;
-use crate::stack::document::{Device, Fencing as Devices, add_clone, dummy};
+use crate::stack::document::{CLONE, CloneKind, Device, Fencing as Devices, dummy};
 
 /// The service that any node can run, and the one that only [`Mix::only_node`] can.
 pub(super) const SERVICE: &str = "a";
 pub(super) const BOUND: &str = "b";
+/// The service of [`Mix::follows`].
+pub(super) const FOLLOWER: &str = "c";
+/// The `failure-timeout` of [`Mix::expires`].
+pub(super) const FAILURE_TIMEOUT: Duration = seconds(30);
 
 pub(super) const fn seconds(count: u32) -> Duration {
     Duration::from_secs(count as u64)
@@ -64,6 +68,13 @@ pub(super) enum Cloned {
     Promotable,
 }
 
+/// What [`FOLLOWER`] is colocated with, and starts after.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Follows {
+    Service,
+    Promoted,
+}
+
 /// What runs Debian's programs or an earlier release. The shipped cores stand in for them, with
 /// Quorate's additions to the protocols turned off.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -89,11 +100,34 @@ pub(super) struct Mix {
     pub first_node: usize,
     pub only_node: Option<usize>,
     pub cloned: Cloned,
+    /// Whether the agent of a promotable clone sets scores.
+    pub has_scores: bool,
+    pub notifies: bool,
+    pub follows: Option<Follows>,
+    /// Whether [`SERVICE`] has `allow-migrate`. A unit cannot migrate.
+    pub migrates: bool,
+    /// Whether failures expire.
+    pub expires: bool,
     pub has_remote: bool,
     pub has_locks: bool,
     /// Whether [`SERVICE`] is a systemd unit.
     pub has_unit: bool,
     pub older: Older,
+}
+
+impl Follows {
+    fn constraints(self) -> [Element; 2] {
+        let (leader, role, action) = match self {
+            Follows::Service => (SERVICE, "Started", "start"),
+            Follows::Promoted => (CLONE, "Promoted", "promote"),
+        };
+        let with = [("rsc", FOLLOWER), ("with-rsc", leader), ("with-rsc-role", role)];
+        let after = [("first", leader), ("first-action", action), ("then", FOLLOWER)];
+        [
+            element("rsc_colocation", &with).with("id", "c-with").with("score", "INFINITY"),
+            element("rsc_order", &after).with("id", "c-after").with("then-action", "start"),
+        ]
+    }
 }
 
 impl Mix {
@@ -127,6 +161,11 @@ impl Mix {
             4 if has_power => NoQuorum::Ignore,
             _ => NoQuorum::Stop,
         };
+        let cloned = match random.random_range(0..10) {
+            0..3 => Cloned::Promotable,
+            3 => Cloned::Plain,
+            _ => Cloned::None,
+        };
         Mix {
             nodes,
             votes,
@@ -138,10 +177,16 @@ impl Mix {
             shutdown_lock: random.random_bool(0.2),
             first_node: random.random_range(0..nodes),
             only_node: random.random_bool(0.25).then(|| random.random_range(0..nodes)),
-            cloned: pick(
-                random,
-                &[Cloned::None, Cloned::None, Cloned::None, Cloned::Plain, Cloned::Promotable],
-            ),
+            cloned,
+            has_scores: random.random_bool(0.7),
+            notifies: random.random(),
+            follows: match random.random_range(0..4) {
+                0 | 1 if cloned == Cloned::Promotable => Some(Follows::Promoted),
+                2 => Some(Follows::Service),
+                _ => None,
+            },
+            migrates: random.random_bool(0.4),
+            expires: random.random_bool(0.6),
             has_remote: has_power && random.random_bool(0.1),
             has_locks: random.random_bool(if votes == TwoNode { 0.6 } else { 0.15 }),
             older: match random.random_range(0..16) {
@@ -170,12 +215,23 @@ impl Mix {
         self.fencing != Fencing::None
     }
 
+    pub fn has_power_devices(&self) -> bool {
+        matches!(self.fencing, Fencing::Power(_) | Fencing::PowerEach(_))
+    }
+
+    pub fn may_migrate(&self) -> bool {
+        self.migrates && !self.has_unit
+    }
+
     pub fn has_sbd(&self) -> bool {
         matches!(self.fencing, Fencing::Watchdog | Fencing::SbdDisk)
     }
 
     pub fn services(&self) -> impl Iterator<Item = &'static str> + use<> {
-        [SERVICE].into_iter().chain(self.only_node.map(|_| BOUND))
+        [SERVICE]
+            .into_iter()
+            .chain(self.only_node.map(|_| BOUND))
+            .chain(self.follows.map(|_| FOLLOWER))
     }
 
     pub fn conf(&self) -> Conf {
@@ -248,6 +304,9 @@ impl Mix {
         if self.has_unit {
             resources[0] = parts::primitive(SERVICE, "systemd::a", &[], &[], &["monitor 10s 20s"]);
         }
+        if self.may_migrate() {
+            resources[0].push(pairs("meta_attributes", "a-migrates", &[("allow-migrate", "true")]));
+        }
         resources.extend(devices.resources(self.nodes));
         let mut constraints = vec![location(SERVICE, self.first_node, "1")];
         constraints.extend(devices.locations());
@@ -267,8 +326,11 @@ impl Mix {
         constraints.extend(self.only_node.map(|at| only(BOUND, "#uname", &format!("n{}", at + 1))));
         constraints.extend(self.has_remote.then(|| only(SERVICE, "#kind", "cluster")));
         if self.cloned != Cloned::None {
-            add_clone(&mut resources, &mut constraints, self.cloned == Cloned::Promotable);
+            let Mix { has_scores, notifies, .. } = *self;
+            let is_promotable = self.cloned == Cloned::Promotable;
+            CloneKind { is_promotable, has_scores, notifies }.add(&mut resources, &mut constraints);
         }
+        constraints.extend(self.follows.into_iter().flat_map(Follows::constraints));
         let wait_s = timeouts::reset_wait_s(timeouts.watchdog_s);
         let options = [
             ("stonith-enabled", (self.fencing == Fencing::None).then(|| "false".into())),
@@ -282,8 +344,9 @@ impl Mix {
         ];
         let options: Vec<_> =
             options.iter().filter_map(|(name, value)| Some((*name, value.as_deref()?))).collect();
-        // Failures expire, so that the administrator need not clean them up.
-        let defaults = [("failure-timeout", "30s"), ("resource-stickiness", "10")];
+        let expiry = format!("{}s", FAILURE_TIMEOUT.as_secs());
+        let mut defaults = vec![("resource-stickiness", "10")];
+        defaults.extend(self.expires.then_some(("failure-timeout", &*expiry)));
         let node =
             |id: usize| element("node", &[("id", &id.to_string()), ("uname", &format!("n{id}"))]);
         let sections = [

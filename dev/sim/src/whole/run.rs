@@ -5,6 +5,8 @@ mod frozen_tests;
 #[cfg(test)]
 mod join_tests;
 #[cfg(test)]
+mod progress_tests;
+#[cfg(test)]
 mod script;
 
 use std::collections::BTreeSet;
@@ -15,15 +17,16 @@ use base::Time;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 
-use super::availability::recovery_time;
 use super::cib_jobs::CibJobs;
 use super::cluster::Cluster;
-use super::commands::Setting;
-use super::coverage::Coverage;
+use super::commands::{self, Setting};
+use super::coverage::{Coverage, Exception};
+use super::delays::recovery_time;
 use super::driver::Driver;
 use super::extra::Extra;
 use super::facts::Facts;
 use super::faults::{self, Family, Fault, Planned};
+use super::goals::Goal;
 use super::host_events::HostEvent;
 use super::judge::Judge;
 use super::mix::{Mix, millis, pick, seconds};
@@ -36,8 +39,11 @@ use crate::stack::document::REMOTE;
 
 /// How often the units run, and the judge checks the rules with a time limit.
 const ROUND: Duration = millis(500);
-/// Covers the longest exclusion, and `cluster-recheck-interval` after fencing has failed too often.
+/// Covers the longest exclusion, and the longest job.
 const RECOVERY_MAX: Duration = seconds(1200);
+const EXCLUDED: Exception =
+    Exception { rule: Rule::NotRecovered, when: "more time until an exclusion ends" };
+const JOBS: Exception = Exception { rule: Rule::NotRecovered, when: "more time until a job ends" };
 /// Covers an exclusion, and a fencing with the boot after it.
 const REACTION_MAX: Duration = seconds(45);
 /// More events at one instant mean that a core never rests.
@@ -61,6 +67,16 @@ pub(super) struct Run<D> {
     planned: Vec<Planned>,
     active: Vec<Planned>,
     next_round: Time,
+    held: Held,
+}
+
+/// The phases that a run has had, in which its faults stayed as they were until the deadline.
+#[derive(Default)]
+struct Held {
+    /// Some service had to run.
+    with_service: bool,
+    /// None could run.
+    without_service: bool,
 }
 
 /// Adds the rare states that the run has reached to `coverage`.
@@ -115,13 +131,17 @@ impl<D: Driver> Run<D> {
         }
         driver.prepare(&mut cluster);
         Run {
-            judge: Judge::new(cluster.mix.nodes),
+            judge: Judge::new(
+                cluster.mix.nodes,
+                [Goal::all(&cluster.mix), driver.goals()].concat(),
+            ),
             cluster,
             driver,
             driver_random: (extra != Extra::None).then(|| StdRng::seed_from_u64(extra_seed)),
             planned: Vec::new(),
             active: Vec::new(),
             next_round: Time::ZERO,
+            held: Held::default(),
         }
     }
 
@@ -151,15 +171,11 @@ impl<D: Driver> Run<D> {
             self.run_for(ROUND);
             self.await_calm();
         }
-        for _ in 0..faults {
+        for count in 0..faults {
             self.draw_for_driver();
-            let family = pick(&mut self.cluster.random, families);
-            self.planned.extend(faults::draw(&mut self.cluster, family));
-            if self.cluster.has_jobs {
-                self.planned.retain(|it| it.fault != Fault::Setting(Setting::Turn));
-            }
+            self.draw_fault(families);
             let has_reacted = self.cluster.random.random() && self.await_reaction();
-            if !has_reacted {
+            if !self.maybe_hold((count + 1) as f64 * 2.0 / faults as f64) && !has_reacted {
                 self.pause();
             }
             match self.cluster.random.random_range(0..if has_reacted { 5 } else { 8 }) {
@@ -169,7 +185,64 @@ impl<D: Driver> Run<D> {
             }
         }
         self.end_all_faults();
+        // So far, the faults may always have left nothing to run.
+        for _ in 0..faults / 2 {
+            if !self.held.with_service {
+                self.draw_fault(&faults::families(&self.cluster.mix));
+                self.maybe_hold(1.0);
+                self.end_all_faults();
+            }
+        }
         self.recover();
+    }
+
+    fn draw_fault(&mut self, families: &[Family]) {
+        let family = pick(&mut self.cluster.random, families);
+        self.planned.extend(faults::draw(&mut self.cluster, family));
+        if self.cluster.has_jobs {
+            self.planned.retain(|it| it.fault != Fault::Setting(Setting::Turn));
+        }
+    }
+
+    /// Holds the faults with this chance, unless the run has had such a phase. Returns whether it
+    /// has let time pass.
+    fn maybe_hold(&mut self, chance: f64) -> bool {
+        let has_lasting = self.planned.iter().chain(&self.active).any(Planned::is_lasting);
+        let chance = if self.held.with_service { 0.03 } else { chance.min(1.0) };
+        if !has_lasting || !self.cluster.random.random_bool(chance) {
+            return false;
+        }
+        self.cluster.log("the faults stay as they are");
+        self.hold_round();
+        // One phase in which nothing can run is enough to check the status.
+        let is_blocked = !self.judge.expects_service(&self.cluster);
+        if !(is_blocked && self.held.without_service) {
+            self.hold();
+            let is_due = self.judge.is_due();
+            self.held.with_service |= is_due;
+            self.held.without_service |= !is_due;
+        }
+        true
+    }
+
+    fn hold_round(&mut self) {
+        let lasting = self.active.iter_mut().filter(|it| it.is_lasting());
+        lasting.for_each(|it| it.prolong(&mut self.cluster, ROUND));
+        self.run_for(ROUND);
+    }
+
+    /// Keeps the lasting faults as they are, until the judge has decided.
+    fn hold(&mut self) {
+        let end = self.cluster.now() + RECOVERY_MAX;
+        while self.cluster.now() < end && !self.has_failed() {
+            self.hold_round();
+            if self.planned.is_empty()
+                && self.active.iter().all(Planned::is_lasting)
+                && self.judge.has_judged(&self.cluster)
+            {
+                break;
+            }
+        }
     }
 
     /// Lets some time pass, in which the administrator may change the configuration.
@@ -212,7 +285,7 @@ impl<D: Driver> Run<D> {
     /// Runs one round, in which no fault comes nearer to its end unless that end is fixed.
     fn prolong_faults(&mut self) {
         let open = self.active.iter_mut().filter(|it| it.is_open_ended());
-        open.for_each(|it| it.until = it.until + ROUND);
+        open.for_each(|it| it.prolong(&mut self.cluster, ROUND));
         self.run_for(ROUND);
     }
 
@@ -221,7 +294,10 @@ impl<D: Driver> Run<D> {
             (0..self.active.len()).filter(|it| self.active[*it].is_open_ended()).collect();
         if !open.is_empty() {
             self.active[pick(&mut self.cluster.random, &open)].until = self.cluster.now();
-            self.pause();
+            self.change_faults();
+            if self.held.with_service || !self.held.without_service || !self.maybe_hold(1.0) {
+                self.pause();
+            }
         }
     }
 
@@ -246,9 +322,12 @@ impl<D: Driver> Run<D> {
         let last = self.planned.iter().chain(&self.active).map(|it| it.until).max();
         self.run_for(last.unwrap_or_default().since(self.cluster.now()) + ROUND);
         let end = self.cluster.now() + RECOVERY_MAX;
+        let mut cleaned = BTreeSet::new();
         while !self.has_failed() {
             self.run_for(seconds(5));
             self.await_calm();
+            let is_cleaning =
+                commands::clean_up_failures(&mut self.cluster, self.judge.past(), &mut cleaned);
             let (now, cluster) = (self.cluster.now(), &mut self.cluster);
             cluster.remotes.power_on(REMOTE);
             let (hosts, remotes, has_remote) =
@@ -268,10 +347,20 @@ impl<D: Driver> Run<D> {
                     problems.push(format!("{setting:?} is still on"));
                 }
             }
+            problems.extend(is_cleaning.then(|| "a failure has not been cleaned up".into()));
+            let is_excluded = !Facts::read(cluster).excluded.is_empty();
+            let found = &mut cluster.found;
+            let has_more_time =
+                found.excuses(JOBS, !jobs.is_empty()) | found.excuses(EXCLUDED, is_excluded);
+            let is_repaired_later =
+                cluster.machines.iter().any(|it| it.engine_at.max(it.pacemaker_at) > now);
+            if is_cleaning || has_more_time || is_repaired_later {
+                self.judge.disturb(now);
+            }
             problems.extend(jobs);
             if problems.is_empty() {
                 return;
-            } else if now > end {
+            } else if now > end || self.judge.is_overdue(cluster) {
                 cluster.found.report(Rule::NotRecovered, problems.join("; "));
             }
         }

@@ -27,6 +27,7 @@ use super::coverage::Rare;
 use super::driver::Driver;
 use super::facts::{Facts, Nodes, has_joined, ring_of};
 use super::faults::{Fault, Planned};
+use super::goals::{Goal, Need};
 use super::mix::{SERVICE, millis, pick, seconds};
 use crate::rule::Rule;
 use crate::stack::agents::AgentFault;
@@ -128,6 +129,12 @@ impl Driver for SlowAgents {
         cluster.hosts.iter_mut().for_each(|host| host.disk = document.clone());
     }
 
+    fn goals(&self) -> Vec<Goal> {
+        let needs =
+            [None, Some(Need::After("disk")), Some(Need::With("db")), Some(Need::After("disk"))];
+        RESOURCES.into_iter().zip(needs).map(|(id, need)| Goal::Runs(id, need)).collect()
+    }
+
     fn draw(&mut self, cluster: &mut Cluster, random: &mut StdRng) {
         let crashing = pick(random, &[&RESOURCES[..], &[SERVICE; 2]].concat());
         if crashing != SERVICE {
@@ -173,7 +180,9 @@ impl Driver for SlowAgents {
 
     fn on_round(&mut self, cluster: &mut Cluster, active: &[Planned]) {
         self.set_delays(cluster);
-        self.may_fencing_fail |= active.iter().any(|it| matches!(it.fault, Fault::DevicesFail(_)));
+        self.may_fencing_fail |= active
+            .iter()
+            .any(|it| matches!(it.fault, Fault::DevicesFail(_) | Fault::DevicesHang(_)));
         self.may_service_fail |=
             active.iter().any(|it| matches!(it.fault, Fault::Agent(.., AgentFault::Fails)));
         self.forget_unordered(cluster);

@@ -26,6 +26,11 @@ impl Mix {
             first_node: 0,
             only_node: None,
             cloned: Cloned::None,
+            has_scores: false,
+            notifies: false,
+            follows: None,
+            migrates: false,
+            expires: true,
             has_remote: false,
             has_locks: false,
             has_unit: false,
@@ -49,6 +54,12 @@ impl<D: Driver> Run<D> {
     pub fn inject(&mut self, fault: Fault, span: Duration) {
         self.planned.push(Planned::new(fault, self.cluster.now(), span));
         self.change_faults();
+    }
+
+    /// Keeps the faults until the deadline. Returns the first violation.
+    pub fn judge_faults(&mut self) -> Option<String> {
+        self.hold();
+        self.cluster.found.violation.as_ref().map(ToString::to_string)
     }
 
     /// Checks the condition every 10 ms.

@@ -1,0 +1,216 @@
+//! What keeps a service from running in a partition. The facts are those of the simulated world,
+//! and the configuration.
+
+use xml::Element;
+
+use super::cib_jobs::{keeps_off, may_end_standby, stays_broken};
+use super::cluster::Cluster;
+use super::commands::Setting;
+use super::coverage::Exception;
+use super::facts::{Nodes, can_fence};
+use super::goals::{Goal, Need};
+use super::mix::{BOUND, Fencing, SERVICE};
+use super::past::Past;
+use crate::rule::Rule;
+use crate::stack::agents::AgentFault;
+use crate::stack::document::REMOTE;
+use crate::stack::power::host_of;
+
+/// A true reason for a service to stay down. Those with a node apply to that node.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) enum Obstacle {
+    NoQuorum,
+    /// Its `target-role`.
+    Disabled,
+    /// Maintenance of the cluster, of the service, or of a node.
+    Unmanaged,
+    /// Also a broken change that was kept.
+    InvalidParameter,
+    /// It is colocated with this service, which is down.
+    Needs(&'static str),
+    /// This node is lost, hangs or has failed to stop something, and no member can fence it.
+    CannotFence(usize),
+    /// Pacemaker hangs on this member, and the partition cannot get rid of it.
+    Hangs(usize),
+    /// Pacemaker does not run on this member, so the service's state there is unknown.
+    AwaitsProbe(usize),
+    /// `shutdown-lock` may hold it for this node.
+    ShutdownLock(usize),
+    /// Its stop has failed on this node, which was not fenced.
+    StopFailed(usize),
+    // The others only keep it off one node. They are obstacles if each node has one.
+    /// The node is not in the partition.
+    Away(usize),
+    PacemakerStopped(usize),
+    Standby(usize),
+    /// By a constraint.
+    Banned(usize),
+    /// Its start or promotion fails there, or has failed and that failure has not expired.
+    Failed(usize),
+}
+
+impl Obstacle {
+    pub fn is_about_one_place(self) -> bool {
+        self >= Obstacle::Away(0)
+    }
+
+    /// The obstacles that neither the administrator has chosen, nor a fault makes unavoidable.
+    pub fn exception(self) -> Option<Exception> {
+        let when = match self {
+            Obstacle::AwaitsProbe(_) => "it waits for the probe of a member without Pacemaker",
+            Obstacle::Hangs(_) => "a member hangs that has it, was not probed, or cannot be fenced",
+            Obstacle::ShutdownLock(_) => "`shutdown-lock` holds it for its last node",
+            Obstacle::StopFailed(_) => "without fencing, its stop may have failed",
+            Obstacle::CannotFence(_) => {
+                "a node may need fencing, and no member has a working device"
+            }
+            _ => return None,
+        };
+        Some(Exception { rule: Rule::ServiceDown, when })
+    }
+}
+
+pub(super) fn configuration(cluster: &Cluster, at: usize) -> &Element {
+    cluster.hosts[at].document().unwrap_or(&cluster.hosts[at].disk)
+}
+
+/// Any member's CIB may be the one that the partition uses.
+fn is_configured(cluster: &Cluster, nodes: &Nodes, holds: impl Fn(&Element) -> bool) -> bool {
+    nodes.iter().any(|at| holds(configuration(cluster, *at)))
+}
+
+fn lacks_pacemaker(cluster: &Cluster, at: usize) -> bool {
+    let machine = &cluster.machines[at];
+    machine.condition.is_stopped || machine.pacemaker_at > cluster.now()
+}
+
+/// All that keeps a goal from being met by these nodes, if they have quorum.
+pub(super) fn obstacles(
+    cluster: &Cluster,
+    past: &Past,
+    nodes: &Nodes,
+    goal: Goal,
+) -> Vec<Obstacle> {
+    let mut all = Vec::new();
+    let is_on = |setting: Setting| is_configured(cluster, nodes, |cib| setting.is_on(cib));
+    if goal.id() == SERVICE {
+        let is_broken =
+            is_on(Setting::InvalidParameter) || is_configured(cluster, nodes, stays_broken);
+        all.extend(is_on(Setting::Disabled).then_some(Obstacle::Disabled));
+        all.extend(is_on(Setting::Unmanaged).then_some(Obstacle::Unmanaged));
+        all.extend(is_broken.then_some(Obstacle::InvalidParameter));
+    }
+    let is_held = |at| past.may_host(goal, at) && is_on(Setting::NodeMaintenance(at));
+    all.extend(
+        (is_on(Setting::Maintenance) || cluster.all().any(is_held)).then_some(Obstacle::Unmanaged),
+    );
+    if let Goal::Runs(_, Some(Need::With(id) | Need::After(id))) = goal
+        && !Goal::of(id).is_met(cluster, nodes)
+    {
+        all.push(Obstacle::Needs(id));
+    }
+    all.extend((0..cluster.mix.nodes).flat_map(|at| blocks(cluster, past, nodes, goal, at)));
+    if let Some(remote) = host_of(REMOTE).filter(|_| cluster.mix.has_remote) {
+        all.extend((!can_fence(cluster, nodes, remote)).then_some(Obstacle::CannotFence(remote)));
+    }
+    let of_places =
+        Vec::from_iter((0..cluster.mix.nodes).map(|at| keeps_away(cluster, past, nodes, goal, at)));
+    if of_places.iter().all(|it| !it.is_empty()) {
+        all.extend(of_places.concat());
+    }
+    all
+}
+
+/// The nodes of a partition on which a goal could be met.
+pub(super) fn places(cluster: &Cluster, past: &Past, nodes: &Nodes, goal: Goal) -> Nodes {
+    let is_place = |at: &usize| keeps_away(cluster, past, nodes, goal, *at).is_empty();
+    nodes.iter().copied().filter(is_place).collect()
+}
+
+/// How one node holds up a goal on all others.
+fn blocks(cluster: &Cluster, past: &Past, nodes: &Nodes, goal: Goal, at: usize) -> Vec<Obstacle> {
+    let (mix, is_member) = (&cluster.mix, nodes.contains(&at));
+    let hangs = is_member && cluster.hosts[at].frozen_until > cluster.now();
+    let related = mix.services().chain([goal.id()]).filter(|id| goal.is_ordered_with(mix, id));
+    let has_failed_stop = related.into_iter().any(|id| past.has_failed_stop(cluster, at, id));
+    let mut all = Vec::new();
+    if !can_fence(cluster, nodes, at) {
+        all.extend(hangs.then_some(Obstacle::Hangs(at)));
+        all.extend((has_failed_stop && is_member).then_some(Obstacle::StopFailed(at)));
+        let may_need_fencing = !is_member || hangs || has_failed_stop || !cluster.responds(at);
+        all.extend((may_need_fencing && mix.has_fencing()).then_some(Obstacle::CannotFence(at)));
+    }
+    // sbd does not reset a node on which Pacemaker has stopped cleanly.
+    let is_left_active = past.left_active.contains(&at);
+    all.extend((mix.has_sbd() && is_left_active).then_some(Obstacle::CannotFence(at)));
+    if is_member && lacks_pacemaker(cluster, at) && awaits_probe(cluster, past, nodes, goal, at) {
+        all.push(Obstacle::AwaitsProbe(at));
+    }
+    // Nothing fences a member that hangs unless it is the DC, or an action on it times out.
+    if hangs && (past.may_host(goal, at) || awaits_probe(cluster, past, nodes, goal, at)) {
+        all.push(Obstacle::Hangs(at));
+    }
+    // Only fencing ends the history of an absent node.
+    let is_kept = !is_member && mix.fencing == Fencing::None && past.may_host(goal, at);
+    let cannot_start =
+        || past.stopped.contains(&at) || !keeps_away(cluster, past, nodes, goal, at).is_empty();
+    if mix.shutdown_lock && (is_kept || past.may_lock(goal, at) && cannot_start()) {
+        all.push(Obstacle::ShutdownLock(at));
+    }
+    all
+}
+
+/// Without `node-pending-timeout`, the DC waits for the probes of a member without Pacemaker.
+fn awaits_probe(cluster: &Cluster, past: &Past, nodes: &Nodes, goal: Goal, at: usize) -> bool {
+    let lacks_history = |cib: &Element| {
+        let mut states = cib.child("status").into_iter().flat_map(Element::children);
+        let state = states.find(|it| it.get("uname").and_then(host_of) == Some(at));
+        let mut all = state.into_iter().flat_map(Element::descendants);
+        !all.any(|it| it.name() == "lrm_resource" && it.id() == Some(goal.id()))
+    };
+    !past.probed.contains(&at)
+        && nodes.iter().filter_map(|it| cluster.hosts[*it].document()).any(lacks_history)
+}
+
+/// What keeps a goal off one node.
+fn keeps_away(
+    cluster: &Cluster,
+    past: &Past,
+    nodes: &Nodes,
+    goal: Goal,
+    at: usize,
+) -> Vec<Obstacle> {
+    let (id, host) = (goal.id(), &cluster.hosts[at]);
+    let is_banned = match goal {
+        Goal::Instance(own) => own != at,
+        Goal::Runs(BOUND, _) => cluster.mix.only_node != Some(at),
+        Goal::Runs(SERVICE, _) => is_configured(cluster, nodes, |cib| keeps_off(cib, at)),
+        Goal::Runs(_, Some(Need::With(leader))) => !Goal::of(leader).is_met_on(cluster, at),
+        Goal::Runs(..) | Goal::Promoted => false,
+    };
+    // A job ends its standby for a service, but not for one instance.
+    let is_in_standby = |cib: &Element| {
+        Setting::Standby(at).is_on(cib) && (goal == Goal::Instance(at) || !may_end_standby(cib, at))
+    };
+    let is_in_maintenance = |cib: &Element| Setting::NodeMaintenance(at).is_on(cib);
+    let actions: &[&str] = match goal {
+        Goal::Promoted => &["start", "promote"],
+        _ => &["start", "migrate_from"],
+    };
+    let fails = |(resource, action, fault): (&str, &str, AgentFault)| {
+        resource == id && actions.contains(&action) && !matches!(fault, AgentFault::Slow(_))
+    };
+    let has_failed = host.running.faults().any(fails) || past.has_failed(cluster, at, id, actions);
+    [
+        (is_banned, Obstacle::Banned(at)),
+        (!nodes.contains(&at), Obstacle::Away(at)),
+        (lacks_pacemaker(cluster, at), Obstacle::PacemakerStopped(at)),
+        (host.frozen_until > cluster.now(), Obstacle::Hangs(at)),
+        (is_configured(cluster, nodes, is_in_standby), Obstacle::Standby(at)),
+        (is_configured(cluster, nodes, is_in_maintenance), Obstacle::Unmanaged),
+        (has_failed, Obstacle::Failed(at)),
+    ]
+    .into_iter()
+    .filter_map(|(holds, obstacle)| holds.then_some(obstacle))
+    .collect()
+}

@@ -1,0 +1,170 @@
+//! What has happened to each node, as far as it still affects where and when a service can run.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use base::Time;
+
+use super::cluster::{Cluster, Event};
+use super::facts::{Nodes, can_fence, has_joined, ring_of};
+use super::faults::Fault;
+use super::goals::Goal;
+use super::mix::FAILURE_TIMEOUT;
+use crate::stack::agents::AgentFault;
+
+/// What may slow down the cluster's work on a node. A calm ring ends it.
+#[derive(Default)]
+pub(super) struct Slowness {
+    pub has_hung: bool,
+    pub devices_hung: bool,
+    /// By resource and action.
+    pub agents: BTreeMap<(String, String), AgentFault>,
+}
+
+#[derive(Default)]
+pub(super) struct Past {
+    /// The nodes that an administrator has stopped, and that have not joined again.
+    pub stopped: Nodes,
+    /// Those of them on which the stop has left resources running.
+    pub left_active: Nodes,
+    /// The nodes whose resources a calm ring knew. Nothing has made it forget them since.
+    pub probed: Nodes,
+    /// For each goal, the nodes that have had it since a calm ring last did.
+    hosts: BTreeMap<(&'static str, bool), Nodes>,
+    /// The goals that a stopped node may have had. They have not been met since its return.
+    locks: BTreeSet<(Goal, usize)>,
+    /// When a node's daemons last died or hung, so that an action there may have failed.
+    interrupted: BTreeMap<usize, Time>,
+    pub slowness: BTreeMap<usize, Slowness>,
+    /// Since the last calm ring, when a ring first and last lacked a working device for some node.
+    pub unfenced: Option<(Time, Time)>,
+}
+
+fn key(goal: Goal) -> (&'static str, bool) {
+    (goal.id(), goal == Goal::Promoted)
+}
+
+impl Past {
+    pub fn on_fault(&mut self, now: Time, fault: &Fault) {
+        if let Fault::DaemonKilled(at, _) = *fault {
+            self.interrupted.insert(at, now);
+        }
+        let keeps_history = matches!(
+            fault,
+            Fault::PacemakerStopped(_) | Fault::ServiceDies | Fault::Event(_) | Fault::Change
+        );
+        if !keeps_history {
+            self.probed.clear();
+        }
+    }
+
+    pub fn on_event(&mut self, at: usize, event: &Event) {
+        if let Event::Reset(_) = event {
+            self.interrupted.remove(&at);
+        }
+        if matches!(
+            event,
+            Event::Reset(_) | Event::PacemakerStarted | Event::SettingChanged | Event::JobActs
+        ) {
+            self.probed.clear();
+        }
+    }
+
+    pub fn on_calm(&mut self, cluster: &Cluster, ring: &Nodes, goals: &[Goal]) {
+        self.probed = ring.iter().copied().filter(|at| has_joined(cluster, *at)).collect();
+        self.slowness.retain(|at, _| !ring.contains(at));
+        self.unfenced = self.unfenced.filter(|_| ring.len() < cluster.mix.nodes);
+        for goal in goals.iter().filter(|it| !matches!(it, Goal::Instance(_))) {
+            if goal.is_met(cluster, ring) {
+                let hosts = ring.iter().copied().filter(|at| goal.is_met_on(cluster, *at));
+                self.hosts.insert(key(*goal), hosts.collect());
+            }
+        }
+    }
+
+    pub fn follow(&mut self, cluster: &Cluster, goals: &[Goal]) {
+        let now = cluster.now();
+        self.stopped.retain(|at| {
+            !has_joined(cluster, *at)
+                || !cluster.is_quorate(*at)
+                || cluster.machines[*at].pacemakerd.as_ref().is_some_and(|it| it.is_stopping())
+        });
+        self.stopped.extend(cluster.all().filter(|at| cluster.machines[*at].condition.is_stopped));
+        self.stopped.retain(|at| *at < cluster.mix.nodes);
+        self.left_active.retain(|at| self.stopped.contains(at));
+        self.left_active.extend(cluster.all().filter(|at| {
+            cluster.machines[*at].has_stopped_cleanly
+                && !cluster.hosts[*at].running.resources().is_empty()
+        }));
+        self.locks.retain(|(goal, _)| !goal.is_met(cluster, &cluster.all().collect()));
+        for &at in &self.stopped {
+            let hosted = Vec::from_iter(goals.iter().filter(|it| self.may_host(**it, at)));
+            self.locks.extend(hosted.into_iter().map(|it| (*it, at)));
+        }
+        for (at, host) in cluster.hosts.iter().enumerate() {
+            let slowness = self.slowness.entry(at).or_default();
+            if host.frozen_until > now {
+                slowness.has_hung = true;
+                self.interrupted.insert(at, now);
+            }
+            slowness.devices_hung |= host.devices_hang;
+            for (resource, action, fault) in host.running.faults() {
+                slowness.agents.insert((resource.to_owned(), action.to_owned()), fault);
+            }
+            if !host.unreachable_devices.is_empty() && cluster.responds(at) {
+                let ring = ring_of(cluster, at);
+                let lacks_device = |target| !can_fence(cluster, &ring, target);
+                if cluster.all().any(lacks_device) {
+                    self.unfenced = Some((self.unfenced.map_or(now, |it| it.0), now));
+                }
+            }
+            let is_busy = |id: &str| {
+                host.agent_calls().any(|it| it.1.resource == id && it.1.action != "monitor")
+            };
+            for goal in goals.iter().filter(|it| it.is_met_on(cluster, at) || is_busy(it.id())) {
+                self.hosts.entry(key(*goal)).or_default().insert(at);
+            }
+        }
+    }
+
+    /// Whether the cluster may count this node as the one that has the goal.
+    pub fn may_host(&self, goal: Goal, at: usize) -> bool {
+        match goal {
+            Goal::Instance(own) => own == at,
+            _ => self.hosts.get(&key(goal)).is_some_and(|it| it.contains(&at)),
+        }
+    }
+
+    /// Whether `shutdown-lock` would hold the goal for this node. It does until the next start there.
+    pub fn may_lock(&self, goal: Goal, at: usize) -> bool {
+        self.locks.contains(&(goal, at))
+    }
+
+    /// The age of the last failure of one of these actions that the cluster may have counted.
+    fn failure_age(
+        &self,
+        cluster: &Cluster,
+        at: usize,
+        id: &str,
+        actions: &[&str],
+    ) -> Option<Duration> {
+        let failures = cluster.hosts[at].running.failures();
+        let real = failures.filter(|it| it.0 == id && actions.contains(&it.1)).map(|it| it.2);
+        Some(cluster.now().since(real.chain(self.interrupted.get(&at).copied()).max()?))
+    }
+
+    /// Whether one of these actions has failed on a node, and that failure has not expired.
+    pub fn has_failed(&self, cluster: &Cluster, at: usize, id: &str, actions: &[&str]) -> bool {
+        self.failure_age(cluster, at, id, actions)
+            .is_some_and(|age| !cluster.mix.expires || age <= FAILURE_TIMEOUT)
+    }
+
+    /// Whether a stop has failed on a node. That never expires while the node awaits fencing.
+    pub fn has_failed_stop(&self, cluster: &Cluster, at: usize, id: &str) -> bool {
+        self.failure_age(cluster, at, id, &["stop"]).is_some()
+    }
+
+    pub fn was_interrupted(&self, at: usize) -> bool {
+        self.interrupted.contains_key(&at)
+    }
+}

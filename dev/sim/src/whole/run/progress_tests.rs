@@ -1,0 +1,99 @@
+//! The judge notices a cluster that does nothing, and the cluster goes on while faults last.
+
+use super::*;
+use crate::stack::admin;
+use crate::stack::agents::AgentFault;
+use crate::stack::document::CLONED;
+use crate::whole::cluster::Cause;
+use crate::whole::mix::{Cloned, Fencing, SERVICE};
+
+/// Keeps the cluster from starting a resource on a node, without a fault that the judge knows.
+fn ban_secretly(run: &mut Run<()>, id: &str, at: usize) {
+    let name = format!("fail-count-{id}#start_0");
+    run.cluster.with_host(at, |host, env| admin::set_attribute(host, env, &name, "INFINITY"));
+}
+
+#[test]
+fn a_fault_of_one_node_does_not_excuse_another() {
+    let faults = [
+        Fault::PowerCut(0),
+        Fault::Agent(0, SERVICE, "start", AgentFault::Fails),
+        Fault::Setting(Setting::Standby(0)),
+    ];
+    for fault in faults {
+        let mut run = Run::scripted(Mix { expires: false, ..Mix::plain(2) }, ());
+        ban_secretly(&mut run, SERVICE, 1);
+        run.inject(fault.clone(), seconds(20));
+        run.inject(Fault::ServiceDies, Duration::ZERO);
+        let found = run.judge_faults().unwrap_or_default();
+        assert!(found.contains("ServiceDown"), "{fault:?}: {found}");
+    }
+}
+
+#[test]
+fn the_clone_has_a_deadline() {
+    let mix = Mix { cloned: Cloned::Promotable, expires: false, ..Mix::plain(2) };
+    let mut run = Run::scripted(mix, ());
+    run.inject(Fault::DevicesFail(0), seconds(20));
+    (0..2).for_each(|at| ban_secretly(&mut run, CLONED, at));
+    let found = run.judge_faults().unwrap_or_default();
+    assert!(found.contains("the promoted e is down"), "{found}");
+}
+
+#[test]
+fn the_healthy_one_of_two_nodes_is_protected() {
+    let mut run = Run::scripted(Mix::plain(2), ());
+    run.inject(Fault::Pause(0), seconds(20));
+    run.run_for(seconds(1));
+    run.cluster.reset(1, Cause::Device);
+    let found = run.judge_faults().unwrap_or_default();
+    assert!(found.contains("the healthy n2 is reset"), "{found}");
+}
+
+#[test]
+fn a_dc_is_elected_although_the_last_one_hangs() {
+    let mut run = Run::scripted(Mix::plain(3), ());
+    let dc = run.cluster.all().find(|at| run.cluster.hosts[*at].is_dc()).unwrap();
+    let other = (dc + 1) % 3;
+    run.inject(Fault::PowerCut(other), seconds(20));
+    run.run_for(seconds(19));
+    run.inject(Fault::Frozen(dc), seconds(400));
+    run.run_for(seconds(150));
+    assert!(run.cluster.all().any(|at| at != dc && run.cluster.hosts[at].is_dc()));
+}
+
+#[test]
+fn a_node_that_is_cut_off_does_not_leave_its_service_active_and_unwatched() {
+    let mut run = Run::scripted(Mix { fencing: Fencing::Watchdog, ..Mix::plain(3) }, ());
+    run.inject(Fault::Setting(Setting::Maintenance), seconds(30));
+    run.run_for(seconds(2));
+    run.inject(Fault::Split { side: [0].into(), is_one_way: false }, seconds(120));
+    run.inject(Fault::PacemakerStopped(0), seconds(120));
+    run.run_for(seconds(110));
+    assert!(!run.cluster.runs(0, SERVICE));
+    assert_eq!(run.end(), None);
+}
+
+#[test]
+fn a_minority_demotes_although_it_cannot_notify_a_remote_node() {
+    let cloned = Cloned::Promotable;
+    let mix = Mix { cloned, notifies: true, has_scores: true, has_remote: true, ..Mix::plain(4) };
+    let mut run = Run::scripted(mix, ());
+    let holder = run.cluster.all().find(|at| run.cluster.remotes.is_held(REMOTE, *at)).unwrap();
+    let promoted =
+        |run: &Run<()>| run.cluster.all().find(|at| run.cluster.hosts[*at].running.is_promoted());
+    if promoted(&run) == Some(holder) {
+        run.cluster.with_host(holder, |host, env| {
+            host.running.kill(CLONED);
+            admin::set_attribute(host, env, "master-e", "-INFINITY")
+        });
+        run.inject(Fault::Agent(holder, CLONED, "promote", AgentFault::Fails), seconds(30));
+        run.run_for(seconds(40));
+    }
+    let at = promoted(&run).unwrap();
+    assert_ne!(at, holder);
+    let other = run.cluster.all().find(|it| ![at, holder].contains(it)).unwrap();
+    run.inject(Fault::Split { side: [at, other].into(), is_one_way: false }, seconds(20));
+    assert_eq!(run.judge_faults(), None);
+    assert_eq!(promoted(&run), None);
+}
