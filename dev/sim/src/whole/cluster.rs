@@ -9,7 +9,7 @@ use corosync_client::{cfg, votequorum};
 use corosync_conf::timeouts::Timeouts;
 use corosync_conf::timing::Timing;
 use health::{ANSWER_KEY, Verdict};
-use pacemaker::controld::output::Output as ControldOutput;
+use pacemaker::controld::output::{Output as ControldOutput, Removal};
 use rand::RngExt;
 use rand::rngs::StdRng;
 use witness::conf::Device;
@@ -25,9 +25,8 @@ use super::witness::Witness;
 use crate::engine::map_of;
 use crate::node::Policy;
 use crate::rule::Rule;
-use crate::stack::engine::{Daemon, id_of};
+use crate::stack::engine::Daemon;
 use crate::stack::host::{Env, Host, Port, Queued};
-use crate::stack::power::host_of;
 use crate::stack::remotes::Remotes;
 use crate::transport::Links;
 use crate::world::World;
@@ -396,7 +395,7 @@ impl Cluster {
         }
     }
 
-    /// Mirrors the calls of `pacemaker::controld::shell` to the engine.
+    /// Performs the controller's outputs that need the engine.
     fn ask_engine(&mut self, at: usize, request: ControldOutput) {
         let now = self.now();
         match request {
@@ -408,17 +407,16 @@ impl Cluster {
                     None => _ = engine.core.map_mut().delete(ANSWER_KEY),
                 });
             }
-            ControldOutput::FenceDc(dc) => {
-                let votes = host_of(&dc).and_then(|dc| self.votes(at, id_of(dc)));
-                if let Some(dc) =
-                    votes.filter(|it| it.total_votes.saturating_sub(it.votes) >= it.quorum)
-                {
-                    self.world.with_services(at, |engine| {
-                        let conn = engine.connect(now, ServiceId::Cfg);
-                        engine.send(conn, cfg::kill_request(dc.node, "it does not respond"));
-                        engine.disconnect(conn);
-                    });
+            ControldOutput::FenceDc(removal) => {
+                match removal.decide(self.votes(at, removal.node).as_ref()) {
+                    Ok(text) => self.log(format_args!("n{}: {text}", at + 1)),
+                    Err(why) => return self.log(format_args!("n{}: {why}", at + 1)),
                 }
+                self.world.with_services(at, |engine| {
+                    let conn = engine.connect(now, ServiceId::Cfg);
+                    engine.send(conn, cfg::kill_request(removal.node, Removal::REASON));
+                    engine.disconnect(conn);
+                });
             }
             _ => {}
         }

@@ -25,7 +25,7 @@ use super::clock::WallClock;
 use super::connections::Connections;
 pub use super::context::Setup;
 use super::context::{Context, Flags};
-use super::dc_watch::{self, DcWatch};
+use super::dc_watch::{self, DcWatch, Removal};
 use super::engine::initiate::Delegated;
 use super::engine::{Engine, EngineHandler};
 use super::fencing::{Fencing, FencingHandler};
@@ -508,7 +508,9 @@ impl Controller {
                 self.out.push(Output::SilentDc(Some(dc)));
             }
             dc_watch::Step::Fence if self.options.may_fence && self.quorum.is_quorate => {
-                self.out.push(Output::FenceDc(dc));
+                if let Some(node) = self.group.peers().by_name(&dc).map(|it| it.id) {
+                    self.out.push(Output::FenceDc(Removal { dc, node }));
+                }
             }
             dc_watch::Step::Wait | dc_watch::Step::Fence => {}
         }

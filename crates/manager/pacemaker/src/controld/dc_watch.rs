@@ -6,7 +6,8 @@
 
 use std::time::Duration;
 
-use base::Time;
+use base::{NodeId, Time};
+use corosync_client::votequorum::Info;
 
 const PING_INTERVAL: Duration = Duration::from_secs(10);
 /// The DC is reported with the second ping. It is fenced with the seventh: after a minute, when its
@@ -19,6 +20,35 @@ pub(super) enum Step {
     Wait,
     Report,
     Fence,
+}
+
+/// A DC that is to be fenced. The fencers would wait for its fencer, which probably hangs, too. So
+/// its engine is ended: the node is then lost, and the next DC fences it.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Removal {
+    pub dc: String,
+    pub node: NodeId,
+}
+
+/// The removal of a DC would cost quorum, or the engine has not said whether it would.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[error("Not fencing the DC {0}, which does not respond: quorum needs its vote")]
+pub struct NeededVote(String);
+
+impl Removal {
+    /// The reason that the DC's engine logs.
+    pub const REASON: &str = "the DC does not respond";
+
+    /// Decides whether the engine may be asked to kill the node, and returns the message to log.
+    /// `votes` is the local votequorum's information about that node.
+    pub fn decide(&self, votes: Option<&Info>) -> Result<String, NeededVote> {
+        let dc = &self.dc;
+        if votes.is_some_and(|it| it.total_votes.saturating_sub(it.votes) >= it.quorum) {
+            Ok(format!("Removing the DC {dc} from the ring: it has not responded for a minute"))
+        } else {
+            Err(NeededVote(dc.clone()))
+        }
+    }
 }
 
 #[derive(Debug, Default)]
@@ -70,6 +100,27 @@ impl DcWatch {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_dc_is_removed_only_if_the_others_keep_quorum() {
+        let removal = Removal { dc: "n1".into(), node: NodeId(1) };
+        for (votes, total_votes, is_removed) in [(1, 3, true), (1, 2, false), (2, 3, false)] {
+            let info = Info {
+                node: removal.node,
+                state: 1,
+                votes,
+                expected_votes: 3,
+                highest_expected: 3,
+                total_votes,
+                quorum: 2,
+                flags: 0,
+                qdevice_votes: 0,
+                qdevice_name: String::new(),
+            };
+            assert_eq!(removal.decide(Some(&info)).is_ok(), is_removed, "{info:?}");
+        }
+        assert!(removal.decide(None).is_err());
+    }
 
     #[test]
     fn only_delivered_pings_count() {

@@ -7,6 +7,7 @@ use base::log::Priority;
 use pacemaker_client::remote::proxy::ToRemote;
 use xml::Element;
 
+pub use super::dc_watch::{NeededVote, Removal};
 use crate::alerts;
 
 /// The last quorate ring that had the local CIB.
@@ -187,8 +188,8 @@ pub enum Output {
     SilentNodes(Vec<String>),
     /// Set or delete [`health::ANSWER_KEY`].
     Drain(Option<health::Answer>),
-    /// Have the DC fenced, if the other nodes keep quorum without it.
-    FenceDc(String),
+    /// Ask the engine for the DC's votes, and follow [`Removal::decide`].
+    FenceDc(Removal),
     /// Reset this host.
     Panic(&'static str),
     /// End the process.

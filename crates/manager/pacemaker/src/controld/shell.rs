@@ -361,11 +361,7 @@ impl Shell {
             Output::Drain(answer) => {
                 sick::publish(health::ANSWER_KEY, answer.map(health::Answer::format))
             }
-            Output::FenceDc(dc) => {
-                if let Some(peer) = self.core.group.peers().by_name(&dc) {
-                    sick::fence(dc, peer.id);
-                }
-            }
+            Output::FenceDc(removal) => sick::fence(removal),
             Output::StoreLastQuorum(ring) => last_quorum::write(ring),
             Output::Exit(code) => {
                 self.wire.flush(&mut self.core.group);

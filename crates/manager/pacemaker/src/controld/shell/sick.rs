@@ -9,6 +9,8 @@ use corosync_client::votequorum::Votequorum;
 use health::SUSPECT_KEY;
 use qb::background::Background;
 
+use crate::controld::output::Removal;
+
 static PUBLISHER: Background = Background::new("publish", 256);
 static FENCER: Background = Background::new("fence-dc", 1);
 
@@ -36,18 +38,18 @@ pub(super) fn publish(key: &'static str, value: Option<String>) {
     });
 }
 
-pub(super) fn fence(dc: String, id: NodeId) {
+pub(super) fn fence(removal: Removal) {
     FENCER.run(move || {
-        let votes = Votequorum::connect().and_then(|mut it| it.info(id));
-        if !votes.is_ok_and(|it| it.total_votes.saturating_sub(it.votes) >= it.quorum) {
-            base::error!("Not fencing the DC {dc}, which does not respond: quorum needs its vote");
-            return;
+        let Removal { dc, node } = &removal;
+        let votes = Votequorum::connect().and_then(|mut it| it.info(*node));
+        match removal.decide(votes.ok().as_ref()) {
+            Ok(text) => base::error!("{text}"),
+            Err(why) => {
+                base::error!("{why}");
+                return;
+            }
         }
-        // The fencers would wait for the DC's fencer, which probably hangs, too. Without its engine
-        // the node is lost, and the next DC fences it.
-        base::error!("Removing the DC {dc} from the ring: it has not responded for a minute");
-        let reason = "the DC does not respond";
-        if let Err(error) = Cfg::connect().and_then(|mut cfg| cfg.kill_node(id, reason)) {
+        if let Err(error) = Cfg::connect().and_then(|mut it| it.kill_node(*node, Removal::REASON)) {
             base::error!("Cannot remove the DC {dc}: {error}. Run `crm node fence {dc}`");
         }
     });
