@@ -11,6 +11,7 @@ use pacemaker::controld::core::{Controller, Input, Setup};
 use pacemaker::controld::fencing::FencerReply;
 use pacemaker::controld::output::{Output, Service};
 use pacemaker::controld::transition::throttle::Sample;
+use pacemaker::pacemakerd::Daemon as Child;
 use pacemaker_client::cib::calls::{Calls, Event, read_event};
 use pacemaker_client::cib::{Op, Request, call};
 use pacemaker_client::fenced::options;
@@ -208,6 +209,10 @@ impl Host {
                 }
                 self.send_updates(env);
             }
+            // -110 is `-ETIMEDOUT`. The real controller first waits for the reply.
+            Output::Executor(tag, _) if self.hangs(Child::Execd) => {
+                self.feed_controld(env, Input::ExecutorReply { tag, rc: -110 })
+            }
             Output::Executor(tag, command) => {
                 // Without a valid reply, the result is `-EPROTO`.
                 let rc = self
@@ -271,6 +276,7 @@ impl Host {
                 }
                 is_connected
             }
+            Service::Executor if self.hangs(Child::Execd) => false,
             Service::Executor => {
                 self.connect_executor(env);
                 true

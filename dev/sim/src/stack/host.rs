@@ -20,6 +20,7 @@ use pacemaker::controld::output::{LastQuorum, Output as ControldOutput, RemoteAc
 use pacemaker::execd::command::JobId;
 use pacemaker::execd::core::Core as Executor;
 use pacemaker::execd::fencer::Requests;
+use pacemaker::pacemakerd::Daemon as Child;
 use pacemaker::schedulerd::Core as Scheduler;
 use pacemaker_client::cib::calls::{self, Calls, Event};
 use rand::RngExt;
@@ -144,8 +145,21 @@ pub(crate) struct Daemons {
     /// Running agents with an injected fault.
     pub(crate) faulty_jobs: BTreeMap<u64, Call>,
     scheduler: Scheduler,
+    /// The daemons that answer no health check.
+    pub(crate) ailments: BTreeMap<Child, Ailment>,
     /// The number of events handled, which serves as CPU time in elections.
     work: u64,
+}
+
+/// Why a daemon answers no health check.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Ailment {
+    /// It does all its other work.
+    Busy,
+    /// It does nothing until it is killed, and uses no processor time.
+    Blocked,
+    /// As `Blocked`, but it uses processor time.
+    Spinning,
 }
 
 /// What restarts a daemon.
@@ -381,6 +395,7 @@ impl Host {
             fencer_requests: None,
             faulty_jobs: BTreeMap::new(),
             scheduler: Scheduler::default(),
+            ailments: BTreeMap::new(),
             work: 0,
         });
         self.frozen_until = Time::ZERO;
@@ -522,6 +537,39 @@ impl Host {
             self.controld_input(env, ControldInput::Disconnected(Service::Fencer));
             self.executor_lost_fencer(env);
         }
+    }
+
+    pub(crate) fn ailment(&self, child: Child) -> Option<Ailment> {
+        self.daemons.as_ref()?.ailments.get(&child).copied()
+    }
+
+    pub(crate) fn hangs(&self, child: Child) -> bool {
+        self.ailment(child).is_some_and(|it| it != Ailment::Busy)
+    }
+
+    /// Does nothing unless the daemon runs and is well. One that hangs never continues, so its state
+    /// is dropped. Its group and its clients do not notice that.
+    pub(crate) fn afflict(&mut self, child: Child, ailment: Ailment) {
+        let Some(daemons) = self.daemons.as_mut().filter(|it| !it.ailments.contains_key(&child))
+        else {
+            return;
+        };
+        let hangs = ailment != Ailment::Busy;
+        fn runs<T>(side: &mut Option<T>, hangs: bool) -> bool {
+            side.take_if(|_| hangs).is_some() || side.is_some()
+        }
+        let runs = match child {
+            Child::Based => runs(&mut daemons.based, hangs),
+            Child::Fenced => runs(&mut daemons.fenced, hangs),
+            Child::Attrd => runs(&mut daemons.attrd, hangs),
+            Child::Controld => runs(&mut daemons.controld, hangs),
+            Child::Execd if hangs => {
+                (daemons.executor, daemons.fencer_requests) = (Executor::new(), None);
+                true
+            }
+            Child::Execd | Child::Schedulerd => true,
+        };
+        daemons.ailments.extend(runs.then_some((child, ailment)));
     }
 
     // --- events --------------------------------------------------------------------------------
@@ -775,6 +823,9 @@ impl Host {
     // --- the scheduler ------------------------------------------------------------------------
 
     fn schedule(&mut self, env: &mut Env<'_>, request: &Element) {
+        if self.hangs(Child::Schedulerd) {
+            return;
+        }
         let Some(daemons) = &mut self.daemons else { return };
         let Some(cib) = pacemaker::cluster::envelope::data(request) else { return };
         let answer = daemons.scheduler.calculate(request, cib, env.clocks().unix_seconds, 0);

@@ -10,6 +10,7 @@ use corosync_conf::timeouts::Timeouts;
 use corosync_conf::timing::Timing;
 use health::{ANSWER_KEY, Verdict};
 use pacemaker::controld::output::{Output as ControldOutput, Removal};
+use pacemaker::pacemakerd::Daemon as Child;
 use rand::RngExt;
 use rand::rngs::StdRng;
 use witness::conf::Device;
@@ -55,6 +56,8 @@ pub(super) enum Event {
     /// An agent has done this action on this resource.
     Acted(String, String),
     StopFailed,
+    /// Its pacemakerd has killed this daemon because of the health checks.
+    KillsDaemon(Child),
     /// Its controller has exited with this status.
     Exited(i32),
     Acknowledged(u64),
@@ -191,6 +194,12 @@ impl Cluster {
         self.machines[at].is_awake()
             && self.hosts[at].frozen_until <= self.now()
             && self.hosts[at].document().is_some()
+    }
+
+    /// Whether all of Pacemaker is frozen on a host, or one of its daemons hangs.
+    pub fn hangs(&self, at: usize) -> bool {
+        let host = &self.hosts[at];
+        host.frozen_until > self.now() || Child::ALL.into_iter().any(|it| host.hangs(it))
     }
 
     pub fn runs(&self, at: usize, resource: &str) -> bool {
@@ -363,6 +372,8 @@ impl Cluster {
             .chain(host.acknowledged.drain(..).map(Event::Acknowledged))
             .chain((take(&mut host.failed_stops) > 0).then_some(Event::StopFailed));
         self.events.extend(events.map(|it| (at, it)));
+        let killed = self.machines[at].pacemakerd.iter_mut().flat_map(|it| it.killed.drain(..));
+        self.events.extend(killed.map(|child| (at, Event::KillsDaemon(child))));
         self.found.reach(Rare::FencingFailed, host.reports.drain(..).any(|it| !it.is_good));
         host.errors.drain(..).for_each(|what| self.found.report(Rule::DaemonCrashed, what));
         for (node, action) in host.remote_requests.drain(..) {

@@ -56,13 +56,16 @@ pub enum ExitStatus {
     Gone,
 }
 
+/// How an attempt to connect to a daemon has ended.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum HealthCheck {
     Healthy,
-    /// The process exists but has not responded yet. Carries its activity counters.
-    Unresponsive(Activity),
+    /// No process accepts connections, for example because the daemon is still starting.
+    Refused,
     /// An untrusted process serves the daemon's IPC endpoint.
     Untrusted,
+    /// The attempt could not be made.
+    Skipped,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -79,6 +82,8 @@ pub enum Input {
     Ended(Daemon, ExitStatus),
     /// The result of [`Output::CheckHealth`].
     HealthChecked(Daemon, HealthCheck),
+    /// The result of [`Output::ReadActivity`].
+    Activity(Daemon, Activity),
     /// The cluster engine was lost (`false`) or is back.
     Cluster(bool),
     SbdPing,
@@ -97,8 +102,10 @@ pub enum Output {
     Kill(Daemon),
     /// Send SIGSEGV to a daemon that did not stop, so that a core dump shows why.
     Abort(Daemon),
-    /// Check a daemon, then report the result with [`Input::HealthChecked`].
+    /// Connect to a daemon. Report [`Input::HealthChecked`] when that ends, which may be never.
     CheckHealth(Daemon),
+    /// Report the counters of the daemon with this process id at once, with [`Input::Activity`].
+    ReadActivity(Daemon, u32),
     /// All daemons were started once: children started from now on are respawns.
     FirstStartDone,
     /// Stop the cluster engine at once.
@@ -139,6 +146,8 @@ pub enum Event {
 struct Child {
     pid: Option<u32>,
     respawns: u32,
+    /// A health check has not ended yet.
+    is_checked: bool,
     unresponsive: Option<Unresponsive>,
     /// Its respawn waits for the cluster engine.
     postponed: bool,
@@ -235,6 +244,7 @@ impl Core {
             Input::NotSpawned(daemon) => self.on_end(now, daemon, ExitStatus::Gone),
             Input::Ended(daemon, end) => self.on_end(now, daemon, end),
             Input::HealthChecked(daemon, check) => self.on_health_check(now, daemon, check),
+            Input::Activity(daemon, activity) => self.on_unresponsive(now, daemon, activity),
             Input::Cluster(is_connected) => {
                 self.cluster = is_connected;
                 if is_connected && self.is_up() {
@@ -380,46 +390,53 @@ impl Core {
         for _ in 0..Daemon::ALL.len() {
             let daemon = Daemon::ALL[self.next_check % Daemon::ALL.len()];
             self.next_check = (self.next_check + 1) % Daemon::ALL.len();
-            if self.pid(daemon).is_some() {
-                self.outputs.push_back(Output::CheckHealth(daemon));
+            if let Some(pid) = self.pid(daemon) {
+                let output = match std::mem::replace(&mut self.child(daemon).is_checked, true) {
+                    true => Output::ReadActivity(daemon, pid),
+                    false => Output::CheckHealth(daemon),
+                };
+                self.outputs.push_back(output);
                 return;
             }
         }
     }
 
     fn on_health_check(&mut self, now: Time, daemon: Daemon, check: HealthCheck) {
-        let running = self.is_up();
         let child = self.child(daemon);
-        if child.pid.is_none() {
-            return;
-        }
+        child.is_checked = false;
+        let Some(pid) = child.pid else { return };
         match check {
             HealthCheck::Healthy => {
                 child.unresponsive = None;
                 self.last_good = Some(now);
             }
-            HealthCheck::Unresponsive(activity) => {
-                let unresponsive =
-                    child.unresponsive.get_or_insert_with(|| Unresponsive::new(now, activity));
-                let verdict = unresponsive.check(now, activity);
-                let report = unresponsive.report(now);
-                if verdict == Liveness::Hung && running {
-                    child.unresponsive = None;
-                    self.event(Event::Hung(daemon, report));
-                    self.outputs.push_back(Output::Kill(daemon));
-                    return;
-                }
-                if unresponsive.should_log(now) {
-                    self.event(Event::Busy(daemon, report));
-                }
-                // A daemon that is starting or busy still counts as healthy.
-                self.last_good = Some(now);
-            }
+            HealthCheck::Refused => self.outputs.push_back(Output::ReadActivity(daemon, pid)),
             HealthCheck::Untrusted => {
                 self.event(Event::Untrusted(daemon));
                 self.outputs.push_back(Output::Exit(CrmExit::Fatal));
             }
+            HealthCheck::Skipped => {}
         }
+    }
+
+    fn on_unresponsive(&mut self, now: Time, daemon: Daemon, activity: Activity) {
+        let running = self.is_up();
+        let child = self.child(daemon);
+        let unresponsive =
+            child.unresponsive.get_or_insert_with(|| Unresponsive::new(now, activity));
+        let verdict = unresponsive.check(now, activity);
+        let report = unresponsive.report(now);
+        if verdict == Liveness::Hung && running {
+            child.unresponsive = None;
+            self.event(Event::Hung(daemon, report));
+            self.outputs.push_back(Output::Kill(daemon));
+            return;
+        }
+        if unresponsive.should_log(now) {
+            self.event(Event::Busy(daemon, report));
+        }
+        // A daemon that is starting or busy still counts as healthy.
+        self.last_good = Some(now);
     }
 
     fn stop(&mut self, now: Time) {

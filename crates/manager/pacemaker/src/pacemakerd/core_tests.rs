@@ -167,14 +167,13 @@ fn unresponsive_fencer(
     for second in 1..=seconds {
         host.core.handle_timeout(at(second));
         for output in host.drain(at(second)) {
-            let Output::CheckHealth(daemon) = output else { continue };
-            let is_unresponsive = daemon == Daemon::Fenced;
-            let check = if is_unresponsive {
-                HealthCheck::Unresponsive(activity(second))
-            } else {
-                HealthCheck::Healthy
+            let input = match output {
+                Output::CheckHealth(Daemon::Fenced) => continue,
+                Output::CheckHealth(daemon) => Input::HealthChecked(daemon, HealthCheck::Healthy),
+                Output::ReadActivity(daemon, _) => Input::Activity(daemon, activity(second)),
+                other => panic!("{other:?}"),
             };
-            for output in host.input(at(second), Input::HealthChecked(daemon, check)) {
+            for output in host.input(at(second), input) {
                 match output {
                     Output::Kill(Daemon::Fenced) => killed.push(second),
                     Output::Event(Event::Busy(_, report) | Event::Hung(_, report)) => {
@@ -192,9 +191,27 @@ fn unresponsive_fencer(
 fn an_inactive_daemon_is_killed_after_forty_seconds() {
     let (killed, logged) = unresponsive_fencer(60, |_| Activity::default());
     assert_eq!(killed.len(), 1);
-    assert!((42..50).contains(&killed[0]), "{killed:?}");
+    assert!((42..55).contains(&killed[0]), "{killed:?}");
     let why = "no answer to health checks for 42 s; meanwhile it used 0.0 s of processor time";
     assert!(logged.iter().any(|line| line == why), "{logged:?}");
+}
+
+#[test]
+fn a_check_that_has_ended_is_repeated() {
+    let activity = vec![Output::ReadActivity(Daemon::Based, 101)];
+    for (check, outputs) in [
+        (HealthCheck::Healthy, vec![]),
+        (HealthCheck::Skipped, vec![]),
+        (HealthCheck::Refused, activity),
+    ] {
+        let mut host = Host::new();
+        host.begin();
+        host.core.handle_timeout(at(1));
+        assert_eq!(host.drain(at(1)), [Output::CheckHealth(Daemon::Based)]);
+        assert_eq!(host.input(at(1), Input::HealthChecked(Daemon::Based, check)), outputs);
+        (2..=7).for_each(|second| host.core.handle_timeout(at(second)));
+        assert_eq!(host.drain(at(7)).last(), Some(&Output::CheckHealth(Daemon::Based)));
+    }
 }
 
 #[test]

@@ -1,8 +1,6 @@
 //! Checks a daemon's health by connecting to its IPC service. Each check runs in its own thread,
-//! because connecting to a busy daemon blocks. If a check is still pending when the next is due,
-//! the daemon's CPU time and progress counter ([`qb::progress`]) are reported instead.
+//! because connecting to a busy daemon blocks.
 
-use std::collections::BTreeMap;
 use std::io;
 use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
 use std::sync::Arc;
@@ -35,7 +33,8 @@ pub fn find_listener(service: &str) -> Listener {
     }
 }
 
-fn activity_of(pid: u32) -> Activity {
+/// The CPU time and the progress counter ([`qb::progress`]) of a process.
+pub fn activity_of(pid: u32) -> Activity {
     Activity { steps: progress::steps_of(pid), cpu: progress::cpu_time_of(pid) }
 }
 
@@ -46,8 +45,6 @@ pub struct Prober {
     answers: Receiver<(Daemon, Listener)>,
     /// An eventfd that becomes readable when a check has completed.
     wake: Arc<OwnedFd>,
-    /// Pending checks, with the daemon's pid at the start of each.
-    pending: BTreeMap<Daemon, u32>,
 }
 
 impl Prober {
@@ -58,14 +55,11 @@ impl Prober {
     pub fn new() -> io::Result<Prober> {
         let wake = rustix::event::eventfd(0, EventfdFlags::CLOEXEC | EventfdFlags::NONBLOCK)?;
         let (answered, answers) = channel();
-        Ok(Prober { answered, answers, wake: Arc::new(wake), pending: BTreeMap::new() })
+        Ok(Prober { answered, answers, wake: Arc::new(wake) })
     }
 
-    /// Starts a check. If the previous one is still pending, returns the daemon's activity instead.
-    pub fn check(&mut self, daemon: Daemon, pid: u32) -> Option<HealthCheck> {
-        if self.pending.contains_key(&daemon) {
-            return Some(HealthCheck::Unresponsive(activity_of(pid)));
-        }
+    /// Starts a check. Returns false if that fails.
+    pub fn check(&self, daemon: Daemon) -> bool {
         let (answered, wake) = (self.answered.clone(), Arc::clone(&self.wake));
         let thread = std::thread::Builder::new().name("probe".into()).spawn(move || {
             // Fails only when pacemakerd is exiting.
@@ -74,32 +68,25 @@ impl Prober {
                 let _ = rustix::io::write(&*wake, &1u64.to_ne_bytes());
             }
         });
-        match thread {
-            Ok(_) => {
-                self.pending.insert(daemon, pid);
-            }
-            Err(error) => {
-                base::warning!(
-                    "Cannot start a thread for the health check of {}: {error}; skipping this \
-                     check",
-                    daemon.name()
-                )
-            }
+        if let Err(error) = &thread {
+            base::warning!(
+                "Cannot start a thread for the health check of {}: {error}; skipping this check",
+                daemon.name()
+            );
         }
-        None
+        thread.is_ok()
     }
 
     /// Returns the results of completed checks.
-    pub fn take(&mut self) -> Vec<(Daemon, HealthCheck)> {
+    pub fn take(&self) -> Vec<(Daemon, HealthCheck)> {
         let mut count = [0; 8];
         let _ = rustix::io::read(&*self.wake, &mut count);
         let mut checks = Vec::new();
         while let Ok((daemon, answer)) = self.answers.try_recv() {
-            let Some(pid) = self.pending.remove(&daemon) else { continue };
             let check = match answer {
                 Listener::Trusted(_) => HealthCheck::Healthy,
                 Listener::Untrusted => HealthCheck::Untrusted,
-                Listener::Absent => HealthCheck::Unresponsive(activity_of(pid)),
+                Listener::Absent => HealthCheck::Refused,
             };
             checks.push((daemon, check));
         }

@@ -19,7 +19,7 @@ use qb::mainloop::{ChildExit, ChildWatch, Interest, Loop, Signals, Token};
 use rustix::process::Signal;
 use xml::Element;
 
-use super::core::{Core, Event, ExitStatus, Input, Output, State};
+use super::core::{Core, Event, ExitStatus, HealthCheck, Input, Output, State};
 use super::panic::{self, Action};
 use super::prepare::{allow_cluster_group, prepare_dirs, prepare_env, wait_for_engine};
 use super::probe::{Listener, Prober};
@@ -413,11 +413,12 @@ impl Shell {
                 Output::Kill(daemon) => self.signal(daemon, Signal::KILL),
                 Output::Abort(daemon) => self.signal(daemon, Signal::SEGV),
                 Output::CheckHealth(daemon) => {
-                    if let Some(pid) = self.core.pid(daemon)
-                        && let Some(check) = self.prober.check(daemon, pid)
-                    {
-                        self.input(Input::HealthChecked(daemon, check));
+                    if !self.prober.check(daemon) {
+                        self.input(Input::HealthChecked(daemon, HealthCheck::Skipped));
                     }
+                }
+                Output::ReadActivity(daemon, pid) => {
+                    self.input(Input::Activity(daemon, probe::activity_of(pid)));
                 }
                 Output::FirstStartDone => env::set_option(&mut self.env, "respawned", "true"),
                 Output::StopCluster => stop_engine(),
