@@ -7,7 +7,7 @@ use crate::files::{Files, Loaded};
 use crate::transport::{Datagram, Links, Transport};
 use base::{NodeId, Time};
 use corosync::daemon::RING_SEQ_AHEAD;
-use corosync::death::Hindrance;
+use corosync::death::Reports;
 use corosync::health::{Host, check};
 use corosync_conf::cmap::Map;
 use health::death::{self, Runs};
@@ -101,8 +101,9 @@ pub struct Node {
     pub(crate) monitor: Option<Monitor>,
     pub(crate) services: Option<Services>,
     /// `None` without services or a monitor.
-    pub(crate) runs: Option<Runs>,
-    pub(crate) hindrance: Option<Hindrance>,
+    pub(crate) reports: Option<Reports>,
+    /// The recipients that the engine has last stored with the report of its death.
+    pub(crate) recipients: Vec<NodeId>,
     pub(crate) has_watchdog: bool,
     /// The nodes whose reported death it has accepted, each with the ring of that time.
     pub(crate) deaths: Vec<(NodeId, RingId)>,
@@ -147,8 +148,8 @@ impl Node {
             policy: Policy::Report,
             monitor: None,
             services: None,
-            runs: None,
-            hindrance: None,
+            reports: None,
+            recipients: Vec::new(),
             has_watchdog: false,
             deaths: Vec::new(),
             files: None,
@@ -193,8 +194,8 @@ impl Node {
         self.monitor = (self.policy != Policy::None).then(Monitor::default);
         self.services = conf.map(|map| Services::new(now, self.id, map));
         let secret = std::array::from_fn(|at| seed.to_le_bytes()[at % 8]);
-        self.runs =
-            (self.monitor.is_some() && self.services.is_some()).then(|| Runs::new(self.id, secret));
+        self.reports = (self.monitor.is_some() && self.services.is_some())
+            .then(|| Reports::new(Runs::new(self.id, secret), self.has_watchdog));
         let mut srp = Srp::new(config, self.id, self.stored_seq, seed);
         srp.interface_changed(now);
         self.srp = Some(srp);
@@ -206,7 +207,7 @@ impl Node {
         }
         (self.transport, self.monitor, self.services) = (None, None, None);
         (self.frozen, self.unstored_seq, self.loaded) = (false, None, None);
-        (self.runs, self.hindrance, self.has_watchdog) = (None, None, false);
+        (self.reports, self.recipients, self.has_watchdog) = (None, Vec::new(), false);
         self.inbox.clear();
         self.wakeup = None;
         self.remaining_pings = 0;
@@ -268,8 +269,8 @@ impl Node {
             if let Some(services) = &mut self.services {
                 services.on_ring_output(now, &output);
             }
-            if let Some(runs) = &mut self.runs {
-                runs.handle_input(&output);
+            if let Some(reports) = &mut self.reports {
+                reports.handle_input(&output);
             }
             if let Some(monitor) = &mut self.monitor {
                 monitor.handle_input(
@@ -347,13 +348,11 @@ impl Node {
         packet: &[u8],
     ) -> Vec<Datagram> {
         let mut out = Vec::new();
-        if let (Some(runs), Some(srp), Some(_)) =
-            (&mut self.runs, &mut self.srp, death::subject(packet))
+        if let (Some(reports), Some(srp), Some(_)) =
+            (&mut self.reports, &mut self.srp, death::subject(packet))
         {
-            if self.hindrance.is_none() {
-                let ring = srp.ring_id();
-                self.deaths.extend(runs.handle_packet(now, srp, packet).map(|node| (node, ring)));
-            }
+            let ring = srp.ring_id();
+            self.deaths.extend(reports.handle_packet(now, srp, packet).map(|node| (node, ring)));
             return out;
         }
         let Some(transport) = &mut self.transport else { return out };
@@ -403,8 +402,10 @@ impl Node {
         if now < monitor.next_deadline() {
             return;
         }
-        if let (Some(runs), Some(it)) = (&mut self.runs, &self.services) {
-            self.hindrance = corosync::death::check(now, runs, &it.core, srp, self.has_watchdog);
+        if let (Some(reports), Some(it)) = (&mut self.reports, &self.services) {
+            reports.check(now, &it.core, srp, self.has_watchdog);
+            self.recipients.clear();
+            self.recipients.extend(reports.recipients());
         }
         let (acts, disk_hangs) = (self.policy == Policy::Exclude, self.disk_hangs);
         let links = self.transport.as_mut().and_then(Transport::knet).map(|it| &*it);

@@ -5,7 +5,7 @@
 //!
 //! Source: `spec/engine-death.md` §4.
 
-use base::Time;
+use base::{NodeId, Time};
 use corosync_client::LOCKS_FENCED_KEY;
 use corosync_conf::timeouts::witness_outlasts_sync;
 use health::death::Runs;
@@ -30,26 +30,75 @@ pub enum Hindrance {
     Witness,
 }
 
-/// Call this with each check of the node's health, and drain the outputs of `ring` afterwards.
-pub fn check(
-    now: Time,
-    runs: &mut Runs,
-    engine: &Engine,
-    ring: &mut Srp,
+/// One run of an engine, as the sender and as a receiver of reports.
+#[derive(Debug)]
+pub struct Reports {
+    runs: Runs,
+    hindrance: Option<Hindrance>,
+    /// Stays set, because the watchdog of a killed sbd still expires.
     has_watchdog: bool,
-) -> Option<Hindrance> {
-    let map = engine.map();
-    if map.get_text("totem.report_engine_death").as_deref() == Some("no") {
-        return Some(Hindrance::Setting);
+}
+
+impl Reports {
+    pub fn new(runs: Runs, has_watchdog: bool) -> Reports {
+        Reports { runs, hindrance: None, has_watchdog }
     }
-    runs.announce(now, ring);
-    if has_watchdog {
-        Some(Hindrance::Watchdog)
-    } else if engine.has_process(ring.me(), LOCK_SERVICE)
-        && map.get(LOCKS_FENCED_KEY) != Some(&Value::U32(1))
-    {
-        Some(Hindrance::Locks)
-    } else {
-        witness_outlasts_sync(map).then_some(Hindrance::Witness)
+
+    pub fn hindrance(&self) -> Option<Hindrance> {
+        self.hindrance
     }
+
+    /// The datagram to send after this run has ended, and never before.
+    pub fn report(&self) -> &[u8] {
+        self.runs.report()
+    }
+
+    /// The members that get the report if the engine dies now.
+    pub fn recipients(&self) -> impl Iterator<Item = NodeId> + '_ {
+        self.runs.recipients().filter(|_| self.hindrance.is_none())
+    }
+
+    /// Call this with each output of the ring.
+    pub fn handle_input(&mut self, output: &totem::Output) {
+        self.runs.handle_input(output);
+    }
+
+    /// Returns the dead node if a report counts. See [`Runs::handle_packet`].
+    pub fn handle_packet(&mut self, now: Time, ring: &mut Srp, datagram: &[u8]) -> Option<NodeId> {
+        match self.hindrance {
+            Some(_) => None,
+            None => self.runs.handle_packet(now, ring, datagram),
+        }
+    }
+
+    /// Call this with each check of the node's health. Afterwards, store the
+    /// [recipients](Self::recipients), and drain the outputs of `ring`.
+    pub fn check(&mut self, now: Time, engine: &Engine, ring: &mut Srp, has_watchdog: bool) {
+        self.has_watchdog |= has_watchdog;
+        self.hindrance = self.find_hindrance(engine, ring.me());
+        if self.hindrance != Some(Hindrance::Setting) {
+            self.runs.announce(now, ring);
+        }
+    }
+
+    fn find_hindrance(&self, engine: &Engine, me: NodeId) -> Option<Hindrance> {
+        let map = engine.map();
+        if map.get_text("totem.report_engine_death").as_deref() == Some("no") {
+            Some(Hindrance::Setting)
+        } else if self.has_watchdog {
+            Some(Hindrance::Watchdog)
+        } else if engine.has_process(me, LOCK_SERVICE)
+            && map.get(LOCKS_FENCED_KEY) != Some(&Value::U32(1))
+        {
+            Some(Hindrance::Locks)
+        } else {
+            witness_outlasts_sync(map).then_some(Hindrance::Witness)
+        }
+    }
+}
+
+/// Whether the host sends the report that its dead engine has left for these recipients. sbd may
+/// have started since the engine's last check.
+pub fn is_sent<T>(recipients: &[T], has_watchdog: impl FnOnce() -> bool) -> bool {
+    !recipients.is_empty() && !has_watchdog()
 }

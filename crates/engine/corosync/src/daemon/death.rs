@@ -15,7 +15,7 @@ use totem::Srp;
 
 use self::file::ReportFile;
 use super::{files, process};
-use crate::death::{Hindrance, check};
+use crate::death::Reports;
 use crate::engine::Engine;
 use crate::transport::{Route, Transport};
 
@@ -24,10 +24,7 @@ use crate::transport::{Route, Transport};
 const WAITER: &str = r#"trap '' HUP INT TERM; read -r _; exec "$PROGRAM" $ARGUMENTS"#;
 
 pub(super) struct Reporter {
-    pub(super) runs: Runs,
-    hindrance: Option<Hindrance>,
-    /// Stays set, because the watchdog of a killed sbd still expires.
-    has_watchdog: bool,
+    pub(super) core: Reports,
     /// `None` until the first attempt to write the file.
     routes: Option<Vec<Route>>,
     file: Option<ReportFile>,
@@ -37,17 +34,11 @@ pub(super) struct Reporter {
 impl Reporter {
     pub(super) fn new(me: NodeId) -> io::Result<Reporter> {
         Ok(Reporter {
-            runs: Runs::new(me, files::secret_seed()?),
-            hindrance: None,
-            has_watchdog: send::has_watchdog(),
+            core: Reports::new(Runs::new(me, files::secret_seed()?), send::has_watchdog()),
             routes: None,
             file: None,
             waiter: None,
         })
-    }
-
-    pub(super) fn accepts_reports(&self) -> bool {
-        self.hindrance.is_none()
     }
 
     /// Keeps the file up to date with the members, the links and the settings.
@@ -59,9 +50,10 @@ impl Reporter {
         transport: &Transport,
         feeds_watchdog: bool,
     ) {
-        self.has_watchdog = self.has_watchdog || feeds_watchdog || paths::SBD_PID.path().exists();
-        let hindrance = check(now, &mut self.runs, engine, ring, self.has_watchdog);
-        if std::mem::replace(&mut self.hindrance, hindrance) != hindrance {
+        let before = self.core.hindrance();
+        self.core.check(now, engine, ring, feeds_watchdog || paths::SBD_PID.path().exists());
+        let hindrance = self.core.hindrance();
+        if hindrance != before {
             match hindrance {
                 Some(why) => base::info!(
                     sub: "MAIN",
@@ -73,8 +65,7 @@ impl Reporter {
         if hindrance.is_some() && self.routes.is_none() {
             return;
         }
-        let recipients = self.runs.recipients().filter(|_| hindrance.is_none());
-        let routes = recipients.flat_map(|node| transport.routes(node)).collect();
+        let routes = self.core.recipients().flat_map(|node| transport.routes(node)).collect();
         if let Err(error) = self.store(routes) {
             self.cancel();
             base::warning!(
@@ -105,7 +96,7 @@ impl Reporter {
             self.file = Some(ReportFile::create(paths::DEATH_REPORT.path())?);
             self.waiter = Some(start_waiter()?);
         }
-        self.file.as_ref().map_or(Ok(()), |file| file.write(self.runs.report(), routes))
+        self.file.as_ref().map_or(Ok(()), |file| file.write(self.core.report(), routes))
     }
 
     /// No report will be sent for this run.

@@ -36,9 +36,7 @@ impl Daemon {
 
     pub(super) fn on_death_report(&mut self, now: Time, report: &[u8]) {
         let ring = self.srp.ring_id();
-        if self.reporter.accepts_reports()
-            && let Some(node) = self.reporter.runs.handle_packet(now, &mut self.srp, report)
-        {
+        if let Some(node) = self.reporter.core.handle_packet(now, &mut self.srp, report) {
             let name = self.name_of(node);
             let text = format!("corosync on {name} has died, as its host reports.");
             base::warning!(sub: "TOTEM", "{text} Forming a new configuration.");

@@ -86,7 +86,7 @@ impl Daemon {
             busy = true;
             let links = self.transport.knet_mut().map(|knet| knet.core_mut());
             self.monitor.handle_input(now, &output, links);
-            self.reporter.runs.handle_input(&output);
+            self.reporter.core.handle_input(&output);
             match output {
                 totem::Output::Suspect(_) | totem::Output::Stalled => {}
                 totem::Output::Multicast(packet) => self.transport.send_mcast(packet),

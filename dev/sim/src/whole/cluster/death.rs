@@ -1,11 +1,11 @@
-//! A host reports the death of its engine. This mirrors `corosync::daemon::death`, and draws what
-//! the network does with the report.
+//! A host reports the death of its engine. This draws what the network does with the report.
 
 #[cfg(test)]
 mod tests;
 
 use std::time::Duration;
 
+use corosync::death::is_sent;
 use rand::RngExt;
 
 use super::Cluster;
@@ -25,10 +25,10 @@ struct Prepared {
 impl Prepared {
     fn read(cluster: &Cluster, from: usize) -> Option<Prepared> {
         let node = &cluster.world.nodes[from];
-        let is_allowed = node.hindrance.is_none() && cluster.machines[from].sbd.is_none();
-        let runs = node.runs.as_ref().filter(|_| is_allowed)?;
-        let recipients = runs.recipients().map(|id| id.0 as usize - 1).collect();
-        Some(Prepared { from, report: runs.report().to_vec(), recipients })
+        let report = node.reports.as_ref()?.report().to_vec();
+        let recipients = node.recipients.iter().map(|id| id.0 as usize - 1).collect();
+        Some(Prepared { from, report, recipients })
+            .filter(|it| is_sent(&it.recipients, || cluster.machines[from].sbd.is_some()))
     }
 
     fn send(&self, cluster: &mut Cluster, to: usize, delay: Duration) {

@@ -7,6 +7,7 @@ use std::{fs, io};
 use base::paths;
 
 use super::file::ReportFile;
+use crate::death::is_sent;
 
 pub(in crate::daemon) const OPTION: &str = "--report-death";
 
@@ -20,7 +21,7 @@ const WATCHDOG_FEEDERS: [&str; 2] = ["sbd", "watchdog-mux"];
 
 pub(in crate::daemon) fn run() {
     let Some(mut file) = open() else { return };
-    if let Some((report, routes)) = file.read().filter(|it| !it.1.is_empty() && !has_watchdog()) {
+    if let Some((report, routes)) = file.read().filter(|it| is_sent(&it.1, has_watchdog)) {
         // After any error here, the peers wait for the timeouts.
         let sockets: Vec<_> = routes.iter().filter_map(|route| route.connect().ok()).collect();
         for pause in PAUSES_MS {

@@ -81,7 +81,7 @@ fn watchdogs_and_unfenced_locks_keep_their_margin() {
         Mix { fencing: Fencing::None, has_locks: true, ..Mix::plain(3) },
     ] {
         let mut run = start(mix);
-        assert!(run.cluster.world.nodes[0].hindrance.is_some());
+        assert!(run.cluster.world.nodes[0].reports.as_ref().unwrap().hindrance().is_some());
         kill_reaching(&mut run, 0, &[1, 2]);
         assert_waits_for_timeouts(run);
     }
