@@ -419,7 +419,7 @@ impl Cluster {
                 });
             }
             ControldOutput::FenceDc(removal) => {
-                match removal.decide(self.votes(at, removal.node).as_ref()) {
+                match removal.decide(|node| self.votes(at, node)) {
                     Ok(text) => self.log(format_args!("n{}: {text}", at + 1)),
                     Err(why) => return self.log(format_args!("n{}: {why}", at + 1)),
                 }

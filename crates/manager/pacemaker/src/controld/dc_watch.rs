@@ -14,6 +14,8 @@ const PING_INTERVAL: Duration = Duration::from_secs(10);
 /// pacemakerd has had the time to restart a controller that hangs.
 const PINGS_TO_REPORT: u32 = 2;
 const PINGS_TO_FENCE: u32 = 7;
+/// Stands for the local node in a request to votequorum.
+const OWN: NodeId = NodeId(0);
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Step {
@@ -40,10 +42,15 @@ impl Removal {
     pub const REASON: &str = "the DC does not respond";
 
     /// Decides whether the engine may be asked to kill the node, and returns the message to log.
-    /// `votes` is the local votequorum's information about that node.
-    pub fn decide(&self, votes: Option<&Info>) -> Result<String, NeededVote> {
+    /// `ask` returns the local votequorum's information about a node.
+    pub fn decide(
+        &self,
+        mut ask: impl FnMut(NodeId) -> Option<Info>,
+    ) -> Result<String, NeededVote> {
         let dc = &self.dc;
-        if votes.is_some_and(|it| it.total_votes.saturating_sub(it.votes) >= it.quorum) {
+        // The total includes the quorum device only if it votes for the node that is asked about.
+        let votes = ask(OWN).zip(ask(self.node));
+        if votes.is_some_and(|(own, dc)| own.total_votes.saturating_sub(dc.votes) >= own.quorum) {
             Ok(format!("Removing the DC {dc} from the ring: it has not responded for a minute"))
         } else {
             Err(NeededVote(dc.clone()))
@@ -117,9 +124,14 @@ mod tests {
                 qdevice_votes: 0,
                 qdevice_name: String::new(),
             };
-            assert_eq!(removal.decide(Some(&info)).is_ok(), is_removed, "{info:?}");
+            let ask = |node| match node {
+                OWN => Some(Info { votes: 1, ..info.clone() }),
+                // The witness votes for the DC.
+                _ => Some(Info { total_votes: total_votes + 1, ..info.clone() }),
+            };
+            assert_eq!(removal.decide(ask).is_ok(), is_removed, "{info:?}");
         }
-        assert!(removal.decide(None).is_err());
+        assert!(removal.decide(|_| None).is_err());
     }
 
     #[test]

@@ -188,7 +188,7 @@ pub enum Output {
     SilentNodes(Vec<String>),
     /// Set or delete [`health::ANSWER_KEY`].
     Drain(Option<health::Answer>),
-    /// Ask the engine for the DC's votes, and follow [`Removal::decide`].
+    /// Follow [`Removal::decide`], which asks the engine for the votes.
     FenceDc(Removal),
     /// Reset this host.
     Panic(&'static str),

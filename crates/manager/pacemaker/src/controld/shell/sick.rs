@@ -41,8 +41,8 @@ pub(super) fn publish(key: &'static str, value: Option<String>) {
 pub(super) fn fence(removal: Removal) {
     FENCER.run(move || {
         let Removal { dc, node } = &removal;
-        let votes = Votequorum::connect().and_then(|mut it| it.info(*node));
-        match removal.decide(votes.ok().as_ref()) {
+        let mut votes = Votequorum::connect().ok();
+        match removal.decide(|node| votes.as_mut()?.info(node).ok()) {
             Ok(text) => base::error!("{text}"),
             Err(why) => {
                 base::error!("{why}");
