@@ -85,6 +85,7 @@ pub enum Behaviour {
     DeathReport,
     Exclusion,
     SilentDc,
+    HungDaemon,
     WatchdogWait,
     WitnessLease,
     Drain,

@@ -44,6 +44,7 @@ pub(super) fn has_met_other(cluster: &Cluster, at: usize) -> bool {
 pub(super) fn can_fence(cluster: &Cluster, nodes: &Nodes, target: usize) -> bool {
     let has_device = |at: &usize| {
         cluster.responds(*at)
+            && !cluster.hangs(*at)
             && !cluster.machines[*at].condition.is_stopped
             && cluster.hosts[*at].unreachable_devices.is_empty()
     };

@@ -16,6 +16,7 @@ use super::witness::State;
 use crate::stack::admin;
 use crate::stack::agents::AgentFault;
 use crate::stack::document::{CLONED, REMOTE};
+use crate::stack::host::Ailment;
 use crate::world::{Network, SickLink};
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -36,6 +37,8 @@ pub(super) enum Fault {
     ConnectionReset(usize),
     VoterStopped(usize),
     DaemonKilled(usize, Daemon),
+    /// One daemon answers no health check. If it still hangs at the end, it is killed by hand.
+    DaemonAils(usize, Daemon, Ailment),
     EngineKilled(usize),
     /// SIGSTOP for all of Pacemaker.
     Frozen(usize),
@@ -202,8 +205,22 @@ pub(super) fn draw(cluster: &mut Cluster, family: Family) -> Vec<Planned> {
             &[State::Off, State::Off, State::Stopped, State::Paused],
         ))),
         (Family::WitnessLost, _) => lasting(Fault::WitnessCut(at)),
-        (Family::Daemon, 0) => once(Fault::EngineKilled(at)),
-        (Family::Daemon, 1 | 2) => lasting(Fault::Frozen(at)),
+        (Family::Daemon, 0 | 5) => once(Fault::EngineKilled(at)),
+        (Family::Daemon, 1) => lasting(Fault::Frozen(at)),
+        // The members notice a silent DC only after a change of the CIB.
+        (Family::Daemon, 2) => {
+            let dc = all.clone().find(|at| cluster.hosts[*at].is_dc()).unwrap_or(at);
+            let change = planned(Fault::Change, seconds(1), Duration::ZERO);
+            [during(Fault::Frozen(dc), spans[0] + seconds(50)), vec![change]].concat()
+        }
+        (Family::Daemon, 3 | 4) => {
+            use Ailment::*;
+            let ailment = pick(random, &[Busy, Blocked, Blocked, Spinning]);
+            during(
+                Fault::DaemonAils(at, pick(random, &Daemon::ALL), ailment),
+                spans[0] + seconds(30),
+            )
+        }
         (Family::Daemon, _) => once(Fault::DaemonKilled(at, pick(random, &Daemon::ALL))),
         (Family::Host, 0..2) => lasting(Fault::DiskHangs(at)),
         (Family::Host, 2 | 3) if mix.has_power_devices() => lasting(Fault::DevicesFail(at)),
@@ -287,6 +304,9 @@ pub(super) fn begin(cluster: &mut Cluster, planned: &Planned) {
             cluster.with_pacemakerd(at, |it, env, host| it.kill(env, host, daemon))
         }
         Fault::EngineKilled(at) if cluster.responds(at) => death::kill(cluster, at),
+        Fault::DaemonAils(at, daemon, ailment) if cluster.responds(at) => {
+            cluster.with_host(at, |host, _| host.afflict(daemon, ailment))
+        }
         Fault::EngineStopped(at) => stop_engine(cluster, at, planned.until),
         Fault::Frozen(at) if cluster.responds(at) => cluster.hosts[at].frozen_until = planned.until,
         Fault::DiskHangs(at) => cluster.hosts[at].disk_busy_until = planned.until,
@@ -328,6 +348,9 @@ pub(super) fn end(cluster: &mut Cluster, fault: &Fault) -> Option<Planned> {
         Fault::RemoteCrash => cluster.remotes.power_on(REMOTE),
         Fault::EngineStopped(at) if cluster.machines[at].has_stopped_cleanly => {
             cluster.machines[at].engine_at = cluster.now()
+        }
+        Fault::DaemonAils(at, daemon, ailment) => {
+            cluster.with_pacemakerd(at, |it, env, host| it.cure(env, host, daemon, ailment))
         }
         Fault::Setting(setting) => {
             // The manual advises a refresh before the end of maintenance.

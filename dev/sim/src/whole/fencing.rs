@@ -115,7 +115,8 @@ impl FencingRules {
     }
 
     pub fn check(&mut self, cluster: &mut Cluster, facts: &Facts, availability: &Availability) {
-        self.suspects.extend(cluster.all().filter(|at| !cluster.responds(*at)));
+        self.suspects
+            .extend(cluster.all().filter(|at| !cluster.responds(*at) || cluster.hangs(*at)));
         self.follow_healthy(cluster, availability);
         let (nodes, suspects) = (cluster.mix.nodes, self.suspects.len());
         cluster.found.applies(Rule::HealthyFenced, suspects < cluster.hosts.len());
@@ -128,7 +129,7 @@ impl FencingRules {
         for at in cluster.all() {
             // A frozen fencer reports results late.
             if !cluster.hosts[at].is_fencing()
-                && cluster.hosts[at].frozen_until <= cluster.now()
+                && !cluster.hangs(at)
                 && !cluster.machines[at].condition.is_paused
             {
                 self.idle_at[at] = cluster.now();

@@ -27,6 +27,7 @@ use super::witness::State as WitnessState;
 use crate::rule::Rule;
 use crate::stack::check::{difference, promoted};
 use crate::stack::document::{CLONED, FAR};
+use crate::stack::host::Ailment;
 
 /// systemd restarts a unit after a second.
 const SHORT_RESTART: Duration = millis(1100);
@@ -190,9 +191,9 @@ impl Judge {
             self.stumbles.extend(stumbling.map(|at| (at, planned.until)));
         }
         let is_harmless = match planned.fault {
-            Fault::Change => true,
+            Fault::Change | Fault::DaemonAils(_, _, Ailment::Busy) => true,
             Fault::Event(event) => event.is_harmless(),
-            Fault::DaemonKilled(..) | Fault::Frozen(_) => {
+            Fault::DaemonKilled(..) | Fault::DaemonAils(..) | Fault::Frozen(_) => {
                 self.daemon_failed = self.daemon_failed.max(Some(planned.until));
                 false
             }
@@ -300,6 +301,10 @@ impl Judge {
                 }
                 Event::VotesChanged => (self.disturbed, self.steady_since) = (now, now),
                 Event::JobActs => self.disturb(now),
+                Event::KillsDaemon(_) => {
+                    self.daemon_failed = self.daemon_failed.max(Some(now));
+                    self.disturb(now);
+                }
                 _ => {}
             }
         }
@@ -459,7 +464,9 @@ impl Judge {
 
     fn check_progress(&self, cluster: &mut Cluster, facts: &Facts, at: usize) {
         let ring = facts.rings.iter().find(|it| it.contains(&at));
-        let Some(ring) = ring.filter(|_| cluster.responds(at)) else { return };
+        let Some(ring) = ring.filter(|_| cluster.responds(at) && !cluster.hangs(at)) else {
+            return;
+        };
         let must_stop =
             matches!(cluster.mix.no_quorum, NoQuorum::Stop | NoQuorum::Demote | NoQuorum::Suicide)
                 && ring.iter().all(|it| !cluster.is_quorate(*it));
@@ -523,6 +530,7 @@ fn is_idle(cluster: &Cluster, facts: &Facts, ring: &Nodes) -> bool {
             Some(it) => {
                 !it.is_stopping()
                     && cluster.responds(at)
+                    && !cluster.hangs(at)
                     && matches!(state(at), Some(State::Idle | State::NotDc))
             }
             None => machine.has_stopped_cleanly,

@@ -130,7 +130,7 @@ pub(super) fn places(cluster: &Cluster, past: &Past, nodes: &Nodes, goal: Goal) 
 /// How one node holds up a goal on all others.
 fn blocks(cluster: &Cluster, past: &Past, nodes: &Nodes, goal: Goal, at: usize) -> Vec<Obstacle> {
     let (mix, is_member) = (&cluster.mix, nodes.contains(&at));
-    let hangs = is_member && cluster.hosts[at].frozen_until > cluster.now();
+    let hangs = is_member && cluster.hangs(at);
     let related = mix.services().chain([goal.id()]).filter(|id| goal.is_ordered_with(mix, id));
     let has_failed_stop = related.into_iter().any(|id| past.has_failed_stop(cluster, at, id));
     let mut all = Vec::new();
@@ -205,7 +205,7 @@ fn keeps_away(
         (is_banned, Obstacle::Banned(at)),
         (!nodes.contains(&at), Obstacle::Away(at)),
         (lacks_pacemaker(cluster, at), Obstacle::PacemakerStopped(at)),
-        (host.frozen_until > cluster.now(), Obstacle::Hangs(at)),
+        (cluster.hangs(at), Obstacle::Hangs(at)),
         (is_configured(cluster, nodes, is_in_standby), Obstacle::Standby(at)),
         (is_configured(cluster, nodes, is_in_maintenance), Obstacle::Unmanaged),
         (has_failed, Obstacle::Failed(at)),

@@ -103,7 +103,7 @@ impl Past {
         }
         for (at, host) in cluster.hosts.iter().enumerate() {
             let slowness = self.slowness.entry(at).or_default();
-            if host.frozen_until > now {
+            if cluster.hangs(at) {
                 slowness.has_hung = true;
                 self.interrupted.insert(at, now);
             }
