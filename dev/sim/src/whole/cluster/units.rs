@@ -58,7 +58,7 @@ impl Cluster {
         if self.machines[at].engine_at <= now && self.setups[at].units != Units::Disabled {
             self.world.start(at);
         }
-        self.world.nodes[at].has_watchdog |= self.machines[at].sbd.is_some();
+        self.world.nodes[at].has_watchdog = self.machines[at].sbd.is_some();
         death::check(self, at);
         if self.engine(at).is_some_and(|it| it.is_ipc_allowed()) {
             self.run_voter(at);
