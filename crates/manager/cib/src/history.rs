@@ -3,6 +3,8 @@
 //! Source: `spec/scheduler-history.md` §3 and §6.
 
 pub use base::ExecStatus;
+use std::cmp::Ordering;
+
 use base::value::scan_int;
 use xml::Element;
 
@@ -246,9 +248,27 @@ pub fn last_start_and_stop<'a>(
     (start.or(promotion).or(monitor), stop)
 }
 
+/// Orders two call ids of one executor, the older one first. The ids have 31 bits, and begin at 1
+/// again after the last. So one in the first quarter is newer than one in the last quarter.
+pub fn cmp_calls(a: i64, b: i64) -> Ordering {
+    const QUARTER: i64 = 1 << 29;
+    let spans_wrap = |old: i64, new: i64| {
+        (3 * QUARTER..4 * QUARTER).contains(&old) && (1..QUARTER).contains(&new)
+    };
+    if spans_wrap(a, b) || spans_wrap(b, a) { b.cmp(&a) } else { a.cmp(&b) }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn call_ids_keep_their_order_across_the_wrap() {
+        let last = i64::from(i32::MAX);
+        for (old, new) in [(1, 2), (-1, last), (5, 999_999_999), (last - 1, last), (last, 1)] {
+            assert!(cmp_calls(old, new).is_lt() && cmp_calls(new, old).is_gt(), "{old} {new}");
+        }
+    }
 
     #[test]
     fn a_failed_monitor_is_read() {

@@ -8,7 +8,7 @@
 use std::cmp::Ordering;
 use std::sync::Arc;
 
-use cib::history::{Entry, last_start_and_stop};
+use cib::history::{Entry, cmp_calls, last_start_and_stop};
 use ecow::EcoString;
 use hashbrown::HashMap;
 use xml::Element;
@@ -44,7 +44,7 @@ pub(crate) fn cmp_ops_on(a: &Element, b: &Element, same_node: bool) -> Ordering 
     }
     let by_call = same_node || change(a) < 0 || change(b) < 0;
     if by_call && call_a >= 0 && call_b >= 0 && call_a != call_b {
-        return call_a.cmp(&call_b);
+        return cmp_calls(call_a, call_b);
     }
     if call_a >= 0 && call_b >= 0 {
         return change(a).cmp(&change(b));

@@ -156,6 +156,11 @@ impl Core {
         Core { follows_changes: true, ..self }
     }
 
+    /// Only tests call this, to reach the wrap.
+    pub fn set_last_call_id(&mut self, id: u32) {
+        self.last_call_id = id;
+    }
+
     pub fn handle_input(&mut self, now: Now, input: Input<'_>) {
         match input {
             Input::Connected { client, uuid, privileged } => {
@@ -212,7 +217,8 @@ impl Core {
     }
 
     pub(super) fn next_call_id(&mut self) -> u32 {
-        self.last_call_id = self.last_call_id.wrapping_add(1).max(1) & 0x7fff_ffff;
+        // Clients read the id as a signed number, and 0 as an error.
+        self.last_call_id = (self.last_call_id.wrapping_add(1) & 0x7fff_ffff).max(1);
         self.last_call_id
     }
 

@@ -127,6 +127,11 @@ pub struct Core {
 }
 
 impl Core {
+    /// Only tests call this, to reach the wrap.
+    pub fn set_next_transition(&mut self, number: u32) {
+        self.next_transition = number;
+    }
+
     /// Answers a `pe_calc` request. `now` is Unix time; `local_offset` is in seconds east of UTC.
     pub fn calculate(
         &mut self,
@@ -150,7 +155,8 @@ impl Core {
         let same = self.last_digest.as_ref() == Some(&digest);
         self.last_digest = Some(digest);
         let transition = self.next_transition;
-        self.next_transition = self.next_transition.wrapping_add(1);
+        // Controllers read the number as a signed one.
+        self.next_transition = self.next_transition.wrapping_add(1) & 0x7fff_ffff;
         let mut plan = scheduler::schedule(
             cib,
             PlanOptions { input, transition_id: transition, compat_2_1: true },

@@ -1,7 +1,7 @@
 //! Finds the resources that run on several nodes. The scheduler also treats a failed probe or an
 //! interrupted migration that way, but only an agent's result proves it.
 
-use cib::history::{Code, Entry, ExecStatus, Task};
+use cib::history::{Code, Entry, ExecStatus, Task, cmp_calls};
 use xml::Element;
 
 use crate::Cluster;
@@ -26,7 +26,7 @@ fn copies(cluster: &Cluster, cib: &Element, rsc: RscIx) -> Option<(String, Vec<S
     let mut nodes = Vec::new();
     for node in r.active.iter().map(|it| &cluster.nodes[*it]).filter(|it| it.online) {
         let entries = history(cib, &node.name, &r.id).unwrap_or_default();
-        let last = entries.iter().map(|it| it.call()).max().flatten();
+        let last = entries.iter().filter_map(|it| it.call()).max_by(|a, b| cmp_calls(*a, *b));
         let mut latest = entries.iter().filter(|it| it.call() == last || it.is_pending());
         if latest.clone().any(|it| matches!(it.task(), Task::MigrateTo)) {
             return None;

@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 
 use base::Now;
+use cib::history::cmp_calls;
 use xml::Element;
 
 use super::Executor;
@@ -42,7 +43,8 @@ impl Executor {
             let ended =
                 entries.iter().map(|entry| OpRecord::from_history(rsc, entry)).filter(|op| {
                     let is_wanted = state.recurring.contains_key(&op.op_key());
-                    op.interval_ms > 0 && !op.did_fail() && op.call_id < last.call_id && !is_wanted
+                    let is_older = cmp_calls(op.call_id.into(), last.call_id.into()).is_lt();
+                    op.interval_ms > 0 && !op.did_fail() && is_older && !is_wanted
                 });
             stale.extend(ended.map(|op| (rsc.clone(), op.op_key())));
         }

@@ -32,6 +32,7 @@ use base::log::Priority;
 use base::{Now, Time};
 use cib::connections;
 use cib::digest::Escaping;
+use cib::history::cmp_calls;
 use pacemaker_client::execd::attributes;
 use xml::Element;
 
@@ -150,6 +151,12 @@ struct ResourceState {
 }
 
 impl ResourceState {
+    fn note_call(&mut self, call: i32) {
+        if cmp_calls(self.last_call.into(), call.into()).is_lt() {
+            self.last_call = call;
+        }
+    }
+
     /// The last operation, the last failure, and the recurring operations, in that order.
     fn completed_ops(&self) -> impl Iterator<Item = &OpRecord> {
         self.last.iter().chain(&self.failed).chain(self.recurring.values())
@@ -416,7 +423,7 @@ impl Executor {
     fn fake_call_id(&mut self, rsc: &str) -> i32 {
         match self.resources.get_mut(rsc) {
             Some(state) => {
-                state.last_call = state.last_call.saturating_add(1);
+                state.last_call = state.last_call.checked_add(1).unwrap_or(1);
                 state.last_call
             }
             None => NO_CALL,

@@ -278,7 +278,7 @@ impl Executor {
     /// Stores a result in the resource's local state.
     fn remember(&mut self, op: OpRecord) {
         let Some(state) = self.resources.get_mut(&op.rsc) else { return };
-        state.last_call = state.last_call.max(op.call_id);
+        state.note_call(op.call_id);
         state.start_params.record_result(&op);
         if op.task == "notify" {
             return;
@@ -512,7 +512,7 @@ impl Executor {
             (state.info, state.registered) = (info, true);
             for entry in resource.children_named("lrm_rsc_op") {
                 let op = OpRecord::from_history(&rsc, entry);
-                state.last_call = state.last_call.max(op.call_id);
+                state.note_call(op.call_id);
                 if op.interval_ms > 0 && op.status == status::DONE && !op.did_fail() {
                     state.recurring.insert(op.op_key(), op.clone());
                     let call = op.call_id;
