@@ -3,6 +3,8 @@
 pub(super) mod death;
 mod units;
 
+use std::collections::BTreeMap;
+
 use base::{CrmExit, NodeId, Time};
 use corosync::engine::{Engine, ServiceId};
 use corosync_client::{cfg, votequorum};
@@ -56,6 +58,12 @@ pub(super) enum Event {
     /// An agent has done this action on this resource.
     Acted(String, String),
     StopFailed,
+    /// Its engine has died. For each recipient of the report: when the first copy arrives.
+    EngineDied(BTreeMap<usize, Option<Time>>),
+    /// Its engine has accepted a report against this host, and ends this ring.
+    AcceptsReport(usize, totem::RingId),
+    /// Its controller has asked for the end of this host's engine.
+    RemovesDc(usize),
     /// Its pacemakerd has killed this daemon because of the health checks.
     KillsDaemon(Child),
     /// Its controller has exited with this status.
@@ -423,6 +431,7 @@ impl Cluster {
                     Ok(text) => self.log(format_args!("n{}: {text}", at + 1)),
                     Err(why) => return self.log(format_args!("n{}: {why}", at + 1)),
                 }
+                self.events.push((at, Event::RemovesDc(removal.node.0 as usize - 1)));
                 self.world.with_services(at, |engine| {
                     let conn = engine.connect(now, ServiceId::Cfg);
                     engine.send(conn, cfg::kill_request(removal.node, Removal::REASON));

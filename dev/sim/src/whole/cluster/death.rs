@@ -3,16 +3,14 @@
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use corosync::death::is_sent;
 use rand::RngExt;
 
-use super::Cluster;
-use crate::node::Seen;
-use crate::rule::Rule;
+use super::{Cluster, Event};
 use crate::transport::Datagram;
-use crate::whole::coverage::Rare;
 use crate::whole::mix::{millis, pick};
 
 /// What a host would send if its engine died now.
@@ -41,15 +39,34 @@ impl Prepared {
 
 /// Call it just before the engine ends. Each peer gets up to three copies, some of them late.
 pub(super) fn report(cluster: &mut Cluster, at: usize) {
-    let Some(prepared) = Prepared::read(cluster, at) else { return };
-    for &to in &prepared.recipients {
+    report_with(cluster, at, |cluster, _| {
         // The known seeds rely on the sequence of `cluster.random`.
-        for _ in 0..cluster.world.random.random_range(0..4) {
-            let most = pick(&mut cluster.world.random, &[10, 10, 200, 5000, 90_000]);
-            let delay = millis(cluster.world.random.random_range(0..most));
-            prepared.send(cluster, to, delay);
+        let random = &mut cluster.world.random;
+        let copies = 0..random.random_range(0..4);
+        let delay = |_| {
+            let most = pick(random, &[10, 10, 200, 5000, 90_000]);
+            millis(random.random_range(0..most))
+        };
+        copies.map(delay).collect()
+    });
+}
+
+/// `delays` has the delay of each copy for a recipient.
+fn report_with(
+    cluster: &mut Cluster,
+    at: usize,
+    delays: impl Fn(&mut Cluster, usize) -> Vec<Duration>,
+) -> Option<Prepared> {
+    let (prepared, mut arrivals) = (Prepared::read(cluster, at), BTreeMap::new());
+    if let Some(prepared) = &prepared {
+        for &to in &prepared.recipients {
+            let delays = delays(cluster, to);
+            delays.iter().for_each(|delay| prepared.send(cluster, to, *delay));
+            arrivals.insert(to, delays.into_iter().min().map(|it| cluster.now() + it));
         }
     }
+    cluster.events.push((at, Event::EngineDied(arrivals)));
+    prepared
 }
 
 /// Some units start the engine again at once.
@@ -61,15 +78,9 @@ pub fn kill(cluster: &mut Cluster, at: usize) {
     }
 }
 
-/// A report must not have ended a ring with the node's current engine.
+/// Passes the reports that an engine has accepted to the judge.
 pub(super) fn check(cluster: &mut Cluster, at: usize) {
-    for (node, ring) in std::mem::take(&mut cluster.world.nodes[at].deaths) {
-        cluster.found.reach(Rare::DeathReported, true);
-        let seen = cluster.world.nodes[node.0 as usize - 1].seen();
-        if seen.iter().any(|it| matches!(it, Seen::Config(change) if change.ring_id == ring)) {
-            let what =
-                format!("n{} accepts a report against the running engine of n{node}", at + 1);
-            cluster.found.report(Rule::HealthyFenced, what);
-        }
-    }
+    let deaths = cluster.world.nodes[at].deaths.drain(..);
+    let events = deaths.map(|(node, ring)| (at, Event::AcceptsReport(node.0 as usize - 1, ring)));
+    cluster.events.extend(events);
 }

@@ -4,6 +4,7 @@ use rand::rngs::StdRng;
 use totem::{Srp, State};
 
 use super::*;
+use crate::rule::{Behaviour, Rule};
 use crate::whole::facts::ring_of;
 use crate::whole::faults::Fault;
 use crate::whole::mix::{Fencing, Mix, Older, SERVICE, Votes, seconds};
@@ -21,16 +22,15 @@ fn ring(run: &Run<()>, at: usize) -> &Srp {
 
 /// Kills an engine. Its report reaches only the recipients in `reached`, twice.
 fn kill_reaching(run: &mut Run<()>, at: usize, reached: &[usize]) -> Option<Prepared> {
-    let prepared = Prepared::read(&run.cluster, at);
+    let delays = |_: &mut Cluster, to| match reached.contains(&to) {
+        true => vec![millis(5), millis(15)],
+        false => Vec::new(),
+    };
+    let prepared = report_with(&mut run.cluster, at, delays);
     run.cluster.end_engine(at);
     // This now only informs the judge.
     run.inject(Fault::EngineKilled(at), Duration::ZERO);
-    let prepared = prepared?;
-    for &to in prepared.recipients.iter().filter(|it| reached.contains(it)) {
-        prepared.send(&mut run.cluster, to, millis(5));
-        prepared.send(&mut run.cluster, to, millis(15));
-    }
-    Some(prepared)
+    prepared
 }
 
 /// The time until n2 has a ring without n1.
@@ -60,6 +60,7 @@ fn one_report_is_enough_and_the_node_is_fenced() {
         assert_eq!(prepared.recipients.contains(&1), mix.older == Older::None);
         assert!(detection(&mut run) < AT_ONCE, "{mix:?}");
         run.run_for(mix.fencing_time(&run.cluster.timeouts) + seconds(1));
+        assert!(run.cluster.found.coverage.has_applied(Rule::MustAct(Behaviour::DeathReport)));
         assert!(!run.cluster.runs(0, SERVICE), "{mix:?}");
         assert!((1..mix.nodes).any(|at| run.cluster.runs(at, SERVICE)), "{mix:?}");
         assert_eq!(run.end(), None);
@@ -81,10 +82,19 @@ fn watchdogs_and_unfenced_locks_keep_their_margin() {
         Mix { fencing: Fencing::None, has_locks: true, ..Mix::plain(3) },
     ] {
         let mut run = start(mix);
-        assert!(run.cluster.world.nodes[0].reports.as_ref().unwrap().hindrance().is_some());
         kill_reaching(&mut run, 0, &[1, 2]);
         assert_waits_for_timeouts(run);
     }
+}
+
+#[test]
+fn the_watchdog_of_a_killed_sbd_keeps_its_margin() {
+    let mut run = start(Mix { fencing: Fencing::Watchdog, ..Mix::plain(3) });
+    run.cluster.machines[0].sbd = None;
+    // The unit does not start sbd again.
+    run.cluster.machines[0].pacemaker_at = run.cluster.now() + seconds(10);
+    run.run_for(seconds(2));
+    assert!(kill_reaching(&mut run, 0, &[1, 2]).is_none());
 }
 
 #[test]
