@@ -4,6 +4,7 @@
 mod death_report;
 mod early_monitor;
 mod exclusion;
+mod hung_daemon;
 mod second_copy;
 mod silent_dc;
 mod watchdog_wait;
@@ -44,6 +45,7 @@ pub(super) fn all() -> Vec<Box<dyn Rules>> {
         Box::<death_report::DeathReport>::default(),
         Box::<exclusion::Exclusion>::default(),
         Box::<silent_dc::SilentDc>::default(),
+        Box::<hung_daemon::HungDaemon>::default(),
         Box::<watchdog_wait::WatchdogWait>::default(),
         Box::<witness_lease::WitnessLease>::default(),
     ]
