@@ -12,6 +12,7 @@
 
 pub mod check;
 mod command;
+mod counters;
 mod engine;
 mod files;
 pub mod gray;

@@ -2,6 +2,7 @@
 //! engine's services. A run of the ring alone has a minimal service instead: as in corosync, the
 //! members exchange barriers after each regular configuration before test messages flow again.
 
+use crate::counters::Counters;
 use crate::engine::{Services, map_of};
 use crate::files::{Files, Loaded};
 use crate::transport::{Datagram, Links, Transport};
@@ -124,6 +125,7 @@ pub struct Node {
     /// The ring sequence number on disk, which survives a crash.
     stored_seq: u64,
     unstored_seq: Option<u64>,
+    counters: Option<Counters>,
     /// Messages that the ping-pong client has yet to send, each after the previous one is
     /// delivered.
     pub(crate) remaining_pings: u32,
@@ -162,6 +164,7 @@ impl Node {
             wakeup: None,
             stored_seq: 0,
             unstored_seq: None,
+            counters: None,
             remaining_pings: 0,
             is_ping_delivered: false,
             verbose: false,
@@ -171,6 +174,10 @@ impl Node {
             sync_members: Vec::new(),
             sync_seen: BTreeSet::new(),
         }
+    }
+
+    pub(crate) fn set_counters(&mut self, counters: Counters) {
+        (self.counters, self.stored_seq) = (Some(counters), counters.ring);
     }
 
     pub(crate) fn start(
@@ -197,6 +204,13 @@ impl Node {
         self.reports = (self.monitor.is_some() && self.services.is_some())
             .then(|| Reports::new(Runs::new(self.id, secret), self.has_watchdog));
         let mut srp = Srp::new(config, self.id, self.stored_seq, seed);
+        if let Some(counters) = self.counters {
+            srp.set_first_numbers(counters.totem);
+            let knet = self.transport.as_mut().and_then(Transport::knet);
+            if let Some(knet) = knet.filter(|_| self.past.is_empty()) {
+                knet.set_last_sequence_number(counters.packet);
+            }
+        }
         srp.interface_changed(now);
         self.srp = Some(srp);
     }

@@ -30,6 +30,6 @@ pub use config::Config;
 pub use pg::{Admission, QueueLevel};
 pub use ring_id::RingId;
 pub use srp::{
-    ConfigChange, ConfigKind, Contact, Delays, Delivery, Event, Guarantee, Output, Srp, Standing,
-    State, Stats, Suspicion,
+    ConfigChange, ConfigKind, Contact, Delays, Delivery, Event, FirstNumbers, Guarantee, Output,
+    Srp, Standing, State, Stats, Suspicion,
 };

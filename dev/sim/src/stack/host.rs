@@ -35,6 +35,7 @@ use super::engine::{CpgRequest, Daemon, EngineEvent, id_of};
 use super::fenced::{AgentEnd, FencedSide, Report};
 use super::power::PowerAction;
 use super::remotes::LinkEvent;
+use crate::counters::Counters;
 
 /// How long pacemakerd takes to see that a daemon died and to start it again.
 const RESPAWN: Duration = Duration::from_millis(1000);
@@ -194,6 +195,7 @@ pub(crate) struct Host {
     pub(crate) sbd: Option<Sbd>,
     pub(crate) minority_may_have_quorum: bool,
     pub(crate) supervision: Supervision,
+    pub(crate) counters: Option<Counters>,
     /// `None` while Pacemaker is not running.
     pub(crate) daemons: Option<Daemons>,
     pub(crate) running: Running,
@@ -253,6 +255,7 @@ impl Host {
             sbd: None,
             minority_may_have_quorum: false,
             supervision: Supervision::Fixed,
+            counters: None,
             exit_code: None,
             engine_requests: Vec::new(),
             last_quorum: None,
@@ -398,6 +401,10 @@ impl Host {
             ailments: BTreeMap::new(),
             work: 0,
         });
+        if let Some((daemons, counters)) = self.daemons.as_mut().zip(self.counters) {
+            daemons.executor.set_last_call_id(counters.executor_call);
+            daemons.scheduler.set_next_transition(counters.transition);
+        }
         self.frozen_until = Time::ZERO;
         for daemon in Daemon::ALL {
             if self.supervision == Supervision::Fixed
@@ -724,7 +731,9 @@ impl Host {
                 BasedInput::Request { client, id: 2, flags: response, xml: Some(subscription) },
             );
         }
-        answers.iter().find_map(Calls::registered)
+        let mut calls = answers.iter().find_map(Calls::registered)?;
+        self.counters.inspect(|it| calls.set_next_number(it.cib_call));
+        Some(calls)
     }
 
     pub(crate) fn client_gone(&mut self, env: &mut Env<'_>, client: u64) {

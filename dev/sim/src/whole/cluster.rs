@@ -2,6 +2,8 @@
 
 pub(super) mod death;
 mod units;
+#[cfg(test)]
+mod wrap_tests;
 
 use std::collections::BTreeMap;
 
@@ -13,8 +15,8 @@ use corosync_conf::timing::Timing;
 use health::{ANSWER_KEY, Verdict};
 use pacemaker::controld::output::{Output as ControldOutput, Removal};
 use pacemaker::pacemakerd::Daemon as Child;
-use rand::RngExt;
 use rand::rngs::StdRng;
+use rand::{RngExt, SeedableRng};
 use witness::conf::Device;
 
 use super::coverage::Rare;
@@ -25,6 +27,7 @@ use super::mix::{Mix, Older, Votes, millis, pick};
 use super::pacemakerd::Pacemakerd;
 use super::tcp::Path;
 use super::witness::Witness;
+use crate::counters::Counters;
 use crate::engine::map_of;
 use crate::node::Policy;
 use crate::rule::Rule;
@@ -169,6 +172,14 @@ impl Cluster {
             events: Vec::new(),
             found: Findings::default(),
         }
+    }
+
+    /// Call it before the first node boots.
+    pub fn start_near_wraps(&mut self, seed: u64) {
+        let counters = Counters::draw(&mut StdRng::seed_from_u64(seed));
+        self.log(format_args!("{counters:x?}"));
+        self.world.nodes.iter_mut().for_each(|node| node.set_counters(counters));
+        self.hosts.iter_mut().for_each(|host| host.counters = Some(counters));
     }
 
     pub fn now(&self) -> Time {

@@ -215,6 +215,11 @@ impl Knet {
         knet
     }
 
+    /// Only tests call this, to reach the wrap: before the first packet is sent.
+    pub fn set_last_sequence_number(&mut self, seq: u16) {
+        self.seq = seq;
+    }
+
     /// Returns the next output, or `None` when there are no more.
     pub fn poll_output(&mut self) -> Option<Output> {
         self.out.pop_front()

@@ -120,10 +120,10 @@ impl Srp {
 
     pub(super) fn enter_recovery(&mut self, now: Time, token: CommitToken) {
         self.discard_tokens = false;
-        self.store.start_recovery();
+        self.store.start_recovery(self.first.message);
         self.recovery = Recovery::default();
         self.recovery.commit_token_seq = token.token_seq;
-        self.rotation.restart();
+        self.rotation.restart(self.first);
 
         self.trans_memb = self
             .memb
@@ -197,8 +197,10 @@ impl Srp {
     pub(super) fn send_initial_token(&mut self, now: Time) {
         self.event(Event::InitialToken);
         let token = Token {
+            seq: self.first.message,
+            token_seq: self.first.token,
             // Counts as below sequence number 0: see the `seq` module.
-            aru: u32::MAX,
+            aru: self.first.message.wrapping_sub(1),
             aru_addr: self.me.0,
             ring_id: self.ring_id,
             retrans_flg: self.recovery.note_initial_token(),
@@ -265,7 +267,7 @@ impl Srp {
 
         self.store.finish_recovery(last_recovered);
         self.recovery.outgoing.clear();
-        self.rotation.last_aru = 0;
+        self.rotation.last_aru = self.first.message;
         if self.gathering.has_failed_nodes() {
             self.merge_guard.start_ignoring(now, &self.config, was_stalled);
             if was_stalled && self.memb.len() > 1 && joined.is_empty() && left.is_empty() {

@@ -77,6 +77,15 @@ pub enum State {
     Recovery = 4,
 }
 
+/// The sequence numbers in the first token of each ring. The protocol has 0 for both.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct FirstNumbers {
+    /// The first message has the next number.
+    pub message: u32,
+    /// The token's hop counter.
+    pub token: u32,
+}
+
 /// Upper bound for a plausible stored ring sequence number.
 const STORED_RING_SEQ_MAX: u64 = 1 << 48;
 
@@ -119,6 +128,7 @@ pub struct Srp {
     delivery: DeliveryQueue,
     timers: Timers,
 
+    first: FirstNumbers,
     /// The number of new frames that this node has sent; each frame's header carries it.
     this_seqno: u32,
     /// Regular tokens are ignored from entering GATHER until entering RECOVERY.
@@ -192,6 +202,7 @@ impl Srp {
             store: FrameStore::default(),
             delivery: DeliveryQueue::new(me),
             timers: Timers::default(),
+            first: FirstNumbers::default(),
             this_seqno: 0,
             discard_tokens: true,
             stored_token: None,
@@ -210,6 +221,11 @@ impl Srp {
         };
         srp.event(Event::LoadedRingId(ring_id));
         srp
+    }
+
+    /// Only tests call this, to reach the wrap: on all nodes alike, before they start.
+    pub fn set_first_numbers(&mut self, first: FirstNumbers) {
+        self.first = first;
     }
 
     /// Starts gathering members. Call this once the transport can send (upstream: about 100 ms

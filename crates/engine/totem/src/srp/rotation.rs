@@ -2,6 +2,7 @@
 //!
 //! Source: `spec/totem.md` §6.
 
+use super::FirstNumbers;
 use crate::wire::Token;
 use crate::{Config, seq};
 use base::{NodeId, Time};
@@ -33,8 +34,13 @@ pub(super) struct Rotation {
 
 impl Rotation {
     /// Prepares for the first token of a new ring.
-    pub(super) fn restart(&mut self) {
-        *self = Rotation { token_seq: u32::MAX, ..Rotation::default() };
+    pub(super) fn restart(&mut self, first: FirstNumbers) {
+        *self = Rotation {
+            token_seq: first.token.wrapping_sub(1),
+            last_aru: first.message,
+            last_seq: first.message,
+            ..Rotation::default()
+        };
     }
 
     /// Whether no member has sent for `seqno_unchanged_const` rotations and no retransmission is

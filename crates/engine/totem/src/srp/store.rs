@@ -121,9 +121,9 @@ impl FrameStore {
         }
     }
 
-    pub(super) fn start_recovery(&mut self) {
-        self.recovery = SortQueue::new(0);
-        (self.aru, self.high_seq, self.last_released) = (0, 0, 0);
+    pub(super) fn start_recovery(&mut self, first: u32) {
+        self.recovery = SortQueue::new(first);
+        (self.aru, self.high_seq, self.last_released) = (first, first, first);
     }
 
     /// Moves recovered frames of our old ring into the regular queue. Raises `old_high`, the old
@@ -138,9 +138,9 @@ impl FrameStore {
         old_ring: RingId,
         old_members: &[NodeId],
     ) -> u32 {
-        let mut last = 0;
+        let mut last = self.recovery.released();
         let mut moved = Vec::new();
-        for (number, packet) in self.recovery.range(0, self.aru) {
+        for (number, packet) in self.recovery.range(last, self.aru) {
             let Some((header, _)) = McastHeader::of_packet(packet) else { continue };
             if header.encapsulated != McastHeader::ENCAPSULATED {
                 continue;

@@ -87,6 +87,11 @@ impl Calls {
         self
     }
 
+    /// Only tests call this, to reach the wrap.
+    pub fn set_next_number(&mut self, number: u32) {
+        self.next = number;
+    }
+
     /// The request for an operation, and its number.
     pub fn command(&mut self, op: Op, request: &Request<'_>, options: u32) -> (u32, Element) {
         let number = self.next;
