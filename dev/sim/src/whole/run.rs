@@ -101,6 +101,9 @@ fn run_with(config: &WholeConfig, driver: impl Driver, coverage: &mut Coverage) 
     if let Some(device) = cluster.setups[0].device.as_ref().filter(|_| config.seed % 3 == 1) {
         cluster.witness.boot_removed_node(Time::ZERO, &device.client);
     }
+    if config.seed % 5 == 4 {
+        cluster.start_near_wraps(config.seed);
+    }
     let mut run = Run::new(cluster, driver, config.extra, !config.seed);
     if catch_unwind(AssertUnwindSafe(|| run.play(&families, config.faults))).is_err() {
         run.cluster
