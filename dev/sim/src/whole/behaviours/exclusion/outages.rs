@@ -93,7 +93,12 @@ impl Outages {
             let all = self.all.entry(at).or_default();
             all.retain(|it| now.since(it.until.unwrap_or(now)) < MEMORY + membership_time(cluster));
             let lasting = all.last_mut().filter(|it| it.until.is_none());
-            match (lasting, outage(cluster, at)) {
+            let outage = outage(cluster, at);
+            // The members notice the start and the end of an outage at different times.
+            if lasting.is_some() != outage.is_some() {
+                self.partly_reached.insert(at, now);
+            }
+            match (lasting, outage) {
                 (Some(it), Some(is_partial)) => it.is_partial |= is_partial,
                 (Some(it), None) => it.until = Some(now),
                 (None, Some(is_partial)) => all.push(Outage { from: now, until: None, is_partial }),
