@@ -9,6 +9,7 @@ mod outages;
 mod tests;
 
 use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
 use std::time::Duration;
 
 use base::Time;
@@ -109,8 +110,8 @@ impl Exclusion {
                 cluster.found.report(MAY, format!("n{} is excluded although {obstacle}", node + 1));
             }
         }
-        if !self.taken.contains_key(&node) {
-            self.taken.insert(node, Taken { clean_since: now });
+        if let Entry::Vacant(entry) = self.taken.entry(node) {
+            entry.insert(Taken { clean_since: now });
             *self.counts.entry(node).or_default() += 1;
             if outages < 2 {
                 let what = format!("n{} is excluded after {outages} outages in a minute", node + 1);
