@@ -157,10 +157,10 @@ impl<'a> Judge<'a> {
         let runs = |expected: &Count, placement: &Placement| {
             !Count::planned(&expected.resource, placement).is_down_compared_with(expected)
         };
-        let hangs = is_late
-            && seen
-                .services()
-                .any(|it| trial.affects(&it.id) && it.state == ResourceState::Starting);
+        // A start that has not begun may wait for fencing, which is not the change's fault.
+        let affected = seen.services().filter(|it| trial.affects(&it.id));
+        let mut instances = affected.flat_map(|it| &it.instances);
+        let hangs = is_late && instances.any(|it| it.state == ResourceState::Starting);
         let is_blamed = |(expected, service): &&(&Count, &Resource)| {
             trial.scope.is_none()
                 || self.failures_of(&service.id).next().is_some()
