@@ -29,6 +29,7 @@ pub fn is_online(seen: &Seen, node: &str) -> bool {
 /// Why planned work on the node must wait. `votes` are those of the node.
 pub fn obstacle(seen: &Seen, node: &str, votes: u32) -> Option<String> {
     (blocking_problem(seen, node).map(|it| it.text.clone()))
+        .or_else(|| without_pacemaker(seen, node))
         .or_else(|| seen.idle_for.is_none().then(|| "The cluster is not idle.".into()))
         .or_else(|| for_quorum(seen, node, votes))
         .or_else(|| for_services(seen, node))
@@ -46,6 +47,13 @@ fn blocking_problem<'a>(seen: &'a Seen, node: &str) -> Option<&'a Problem> {
         (Kind::NodeOffline | Kind::NodeMaintenance | Kind::Maintenance, _) => true,
         _ => it.level != Level::Watch,
     })
+}
+
+/// Another node on which only the engine runs. It runs no service, like an offline one.
+fn without_pacemaker(seen: &Seen, node: &str) -> Option<String> {
+    let mut others = seen.model.nodes.iter().filter(|it| it.name != node);
+    let other = others.find(|it| it.kind == NodeKind::Member && it.state == NodeState::Joining)?;
+    Some(format!("Pacemaker is not online on {}.", other.name))
 }
 
 /// Why quorum needs the node.
