@@ -8,6 +8,7 @@ use agents::{Call, Outcome, systemd};
 use base::Time;
 
 use super::document::CLONED;
+use super::steps::Steps;
 
 /// The agents reject this parameter if it is `true`.
 pub(crate) const INVALID: &str = "invalid";
@@ -28,6 +29,17 @@ pub(crate) enum AgentFault {
     Hangs,
 }
 
+/// The middle of an administrator's command on a unit.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Gap {
+    /// `systemctl restart`.
+    Restart,
+    /// Between `systemctl stop` and `start`. A monitor that meets it turns it into a crash.
+    Stop,
+    /// systemd does not answer, as during its update.
+    Silence,
+}
+
 /// What runs on a host.
 #[derive(Debug, Default)]
 pub(crate) struct Running {
@@ -37,8 +49,11 @@ pub(crate) struct Running {
     /// The resources that have crashed, and on which only their recurring monitor has run since.
     crashed: BTreeSet<String>,
     /// The units that were started by hand. The cluster is not to blame for them, so they are not
-    /// among `resources`, and they end before a probe could adopt them.
-    copies: BTreeSet<String>,
+    /// among `resources`. The value says whether a monitor has found the unit.
+    copies: BTreeMap<String, bool>,
+    /// A unit stays among `resources` during its gap.
+    pub(crate) gaps: BTreeMap<String, Gap>,
+    pub(crate) steps: Steps,
     /// The resources whose changes the executor has asked for.
     watched: BTreeSet<String>,
     /// How often each resource was stopped while it ran.
@@ -82,17 +97,30 @@ impl Running {
 
     /// Crashes a resource. Returns false if it was not running.
     pub(crate) fn kill(&mut self, resource: &str) -> bool {
+        self.gaps.remove(resource);
         self.crashed.extend(self.resources.get(resource).cloned());
         self.resources.remove(resource)
     }
 
     /// Starts a unit by hand. Returns false if it was running.
     pub(crate) fn start_copy(&mut self, resource: &str) -> bool {
-        !self.resources.contains(resource) && self.copies.insert(resource.to_owned())
+        !self.resources.contains(resource)
+            && !self.has_copy(resource)
+            && self.copies.insert(resource.to_owned(), false).is_none()
     }
 
     pub(crate) fn has_copy(&self, resource: &str) -> bool {
-        self.copies.contains(resource)
+        self.copies.contains_key(resource)
+    }
+
+    /// Makes a copy the cluster's own, if a monitor has found it.
+    pub(crate) fn adopt_copy(&mut self, resource: &str) -> bool {
+        let is_found = self.copies.get(resource) == Some(&true);
+        if is_found {
+            self.crashed.remove(resource);
+            self.start(resource);
+        }
+        is_found
     }
 
     pub(crate) fn set_watched(&mut self, resource: String, is_watched: bool) {
@@ -164,6 +192,14 @@ impl Running {
 
     /// Performs an action.
     pub(crate) fn act(&mut self, call: &Call) -> Outcome {
+        match (self.gaps.get(&call.resource), call.action.as_str()) {
+            (Some(Gap::Restart | Gap::Silence), "monitor" | systemd::FIND_COPY) => {
+                return Outcome::new(ocf::UNKNOWN_ERROR, ExecStatus::Pending);
+            }
+            (Some(Gap::Stop), "monitor") => _ = self.kill(&call.resource),
+            (Some(_), "start" | "stop") => _ = self.gaps.remove(&call.resource),
+            _ => {}
+        }
         if matches!(call.action.as_str(), systemd::WATCH | systemd::FIND_COPY) {
             // As for a unit that was found running, no drop-in marks the cluster's own copy.
             let runs = self.has_copy(&call.resource) || self.resources.contains(&call.resource);
@@ -177,7 +213,11 @@ impl Running {
         if self.fault(call) == Some(AgentFault::Fails) {
             return Outcome::new(ocf::UNKNOWN_ERROR, ExecStatus::Done);
         }
-        if self.copies.remove(&call.resource) && call.action == "stop" {
+        if self.has_copy(&call.resource) && matches!(call.action.as_str(), "monitor" | "stop") {
+            _ = match call.action == "stop" {
+                true => self.copies.remove(&call.resource),
+                false => self.copies.insert(call.resource.clone(), true),
+            };
             return Outcome::new(ocf::OK, ExecStatus::Done);
         }
         // As in our own agents, an invalid parameter fails neither a stop nor a probe that finds

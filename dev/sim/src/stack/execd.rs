@@ -18,11 +18,13 @@ use xml::Element;
 use super::admin;
 use super::agents::AgentFault;
 use super::host::{EXECD, Env, Host, Port, Queued};
+use super::steps::Step;
 
 impl Host {
     /// Handles a command from the controller and returns the reply.
     pub(crate) fn ask_executor(&mut self, env: &mut Env<'_>, request: &Element) -> Option<Element> {
         let daemons = self.daemons.as_mut()?;
+        self.running.steps.note_request(request);
         daemons.executor.handle_input(env.clocks(), Input::Request { client: 1, request });
         self.drain_executor(env)
     }
@@ -70,6 +72,7 @@ impl Host {
 
     /// Passes a change to the executor, if that has asked for it.
     pub(crate) fn report_change(&mut self, env: &mut Env<'_>, resource: &str, change: Change) {
+        self.running.steps.note(resource, Step::Changes(change));
         if let Some(daemons) = self.daemons.as_mut().filter(|_| self.running.is_watched(resource)) {
             daemons.executor.handle_input(env.clocks(), Input::Changed { resource, change });
         }
@@ -85,6 +88,7 @@ impl Host {
             match output {
                 Output::Respond { reply, .. } => answer = Some(reply),
                 Output::Notify { event, .. } => {
+                    self.running.steps.note_report(&event);
                     self.put(env, Port::FromExecutor, Queued::Xml(event));
                 }
                 Output::Start { job, call } => self.run_agent(env, job, call),
@@ -106,6 +110,7 @@ impl Host {
     // --- agents ---------------------------------------------------------------------------------
 
     fn run_agent(&mut self, env: &mut Env<'_>, job: JobId, call: Call) {
+        self.running.steps.note_begin(&call);
         if call.action == "start" {
             self.started.push(call.resource.clone());
         }
@@ -138,6 +143,7 @@ impl Host {
 
     pub(crate) fn job_ended(&mut self, env: &mut Env<'_>, job: JobId, call: &Call) {
         let outcome = self.running.act(call);
+        self.running.steps.note_end(call, &outcome);
         if call.action != "monitor" {
             self.log(env, format!("{} {}: {}", call.action, call.resource, outcome.rc));
         }
@@ -157,6 +163,7 @@ impl Host {
         self.failed_stops += u64::from(call.action == "stop");
         let outcome = Outcome::new(ocf::UNKNOWN_ERROR, ExecStatus::Timeout);
         self.running.note_result(env.now, call, &outcome);
+        self.running.steps.note_end(call, &outcome);
         self.finish_job(env, job, outcome);
     }
 

@@ -31,6 +31,7 @@ pub(crate) mod remotes;
 mod run;
 mod scenario;
 mod services;
+pub(crate) mod steps;
 
 pub use crate::rule::{Rule, Violation};
 pub use document::{Device, Fencing};

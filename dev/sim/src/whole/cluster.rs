@@ -34,6 +34,7 @@ use crate::rule::Rule;
 use crate::stack::engine::Daemon;
 use crate::stack::host::{Env, Host, Port, Queued};
 use crate::stack::remotes::Remotes;
+use crate::stack::steps::Step;
 use crate::transport::Links;
 use crate::world::World;
 
@@ -60,6 +61,8 @@ pub(super) enum Event {
     Starts(String),
     /// An agent has done this action on this resource.
     Acted(String, String),
+    /// Its executor takes this step for this resource.
+    Executor(String, Step),
     StopFailed,
     /// Its engine has died. For each recipient of the report: when the first copy arrives.
     EngineDied(BTreeMap<usize, Option<Time>>),
@@ -384,7 +387,9 @@ impl Cluster {
         host.update_deadline();
         let acted =
             host.running.take_actions().into_iter().map(|(action, id)| Event::Acted(action, id));
-        let events = acted
+        let steps = host.running.steps.take().into_iter().map(|(id, it)| Event::Executor(id, it));
+        let events = steps
+            .chain(acted)
             .chain(host.exit_code.map(Event::Exited))
             .chain(host.started.drain(..).map(Event::Starts))
             .chain(host.fenced_hosts.drain(..).map(Event::ReportsFenced))
