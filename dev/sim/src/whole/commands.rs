@@ -25,8 +25,10 @@ pub(super) enum Setting {
     Maintenance,
     NodeMaintenance(usize),
     Standby(usize),
-    /// These three apply to [`SERVICE`].
+    /// These four apply to [`SERVICE`].
     Unmanaged,
+    /// `is-managed=false`, with which the monitor keeps running.
+    OnlyMonitored,
     Disabled,
     InvalidParameter,
     /// The job of a `quorate maintain` whose command hangs.
@@ -37,7 +39,9 @@ impl Setting {
     pub fn all(nodes: usize) -> impl Iterator<Item = Setting> {
         use Setting::*;
         let of_nodes = (0..nodes).flat_map(|at| [NodeMaintenance(at), Standby(at)]);
-        [Maintenance, Unmanaged, Disabled, InvalidParameter, Turn].into_iter().chain(of_nodes)
+        [Maintenance, Unmanaged, OnlyMonitored, Disabled, InvalidParameter, Turn]
+            .into_iter()
+            .chain(of_nodes)
     }
 
     pub fn is_on(self, cib: &Element) -> bool {
@@ -52,6 +56,7 @@ impl Setting {
             }
             Setting::Standby(at) => has_node_attribute(cib, &format!("n{}", at + 1), "standby"),
             Setting::Unmanaged => value_in(service(), "maintenance") == Some("true"),
+            Setting::OnlyMonitored => value_in(service(), "is-managed") == Some("false"),
             Setting::Disabled => value_in(service(), "target-role") == Some("Stopped"),
             Setting::InvalidParameter => value_in(service(), INVALID) == Some("true"),
             Setting::Turn => status::jobs::has_any(cib),
@@ -85,6 +90,9 @@ impl Setting {
                     ),
                 ),
                 Setting::Unmanaged => of_service("meta_attributes", "maintenance", &word),
+                Setting::OnlyMonitored => {
+                    of_service("meta_attributes", "is-managed", &(!on).to_string())
+                }
                 Setting::Disabled => of_service(
                     "meta_attributes",
                     "target-role",
@@ -127,7 +135,8 @@ fn turn(node: &str, now: i64) -> Element {
 pub(super) fn is_unmanaged(cib: &Element, service: &str, at: usize) -> bool {
     Setting::Maintenance.is_on(cib)
         || Setting::NodeMaintenance(at).is_on(cib)
-        || service == SERVICE && Setting::Unmanaged.is_on(cib)
+        || service == SERVICE
+            && (Setting::Unmanaged.is_on(cib) || Setting::OnlyMonitored.is_on(cib))
 }
 
 /// Any node on which commands work. It need not have quorum.

@@ -260,6 +260,7 @@ pub(super) fn draw(cluster: &mut Cluster, family: Family) -> Vec<Planned> {
                     Setting::Maintenance,
                     Setting::Maintenance,
                     Setting::Unmanaged,
+                    Setting::OnlyMonitored,
                     Setting::NodeMaintenance(at),
                 ],
             );
