@@ -30,6 +30,12 @@ pub(super) trait Driver {
     /// Called after every event, before the judge takes `cluster.events`.
     fn on_event(&mut self, _cluster: &mut Cluster) {}
 
+    /// Called just before a fault starts. `on_round` does not see a fault without a duration.
+    fn on_fault(&mut self, _planned: &Planned) {}
+
+    /// Called just before `on_round`: whether a ring has dealt with all faults so far.
+    fn set_calm(&mut self, _is_calm: bool) {}
+
     /// Called twice in each second, and when a fault starts or ends.
     fn on_round(&mut self, _cluster: &mut Cluster, _active: &[Planned]) {}
 
@@ -63,6 +69,16 @@ impl<A: Driver, B: Driver> Driver for (A, B) {
     fn on_event(&mut self, cluster: &mut Cluster) {
         self.0.on_event(cluster);
         self.1.on_event(cluster);
+    }
+
+    fn on_fault(&mut self, planned: &Planned) {
+        self.0.on_fault(planned);
+        self.1.on_fault(planned);
+    }
+
+    fn set_calm(&mut self, is_calm: bool) {
+        self.0.set_calm(is_calm);
+        self.1.set_calm(is_calm);
     }
 
     fn on_round(&mut self, cluster: &mut Cluster, active: &[Planned]) {

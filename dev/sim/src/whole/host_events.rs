@@ -1,14 +1,21 @@
-//! What the kernel and systemd report to the executors about the service.
+//! What happens to the service on its hosts, and what the kernel and systemd report about that.
 
 #[cfg(test)]
 mod tests;
+
+use std::time::Duration;
 
 use agents::watch::Change;
 use rand::RngExt;
 use rand::rngs::StdRng;
 
 use super::cluster::Cluster;
-use super::mix::{Mix, SERVICE, pick};
+use super::faults::{Fault, Planned};
+use super::mix::{Mix, SERVICE, millis, pick};
+use crate::stack::agents::Gap;
+
+/// Well below the monitor's timeout.
+const GAP_MAX_MS: u32 = 8000;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum HostEvent {
@@ -18,6 +25,9 @@ pub(super) enum HostEvent {
     Spurious(Change),
     /// An administrator starts the unit on all hosts.
     Copies,
+    /// An administrator begins a command, and the host of the unit reports this change.
+    GapBegins(Gap, Option<Change>),
+    GapEnds,
 }
 
 fn draw_change(random: &mut StdRng, mix: &Mix) -> Change {
@@ -28,33 +38,75 @@ fn draw_change(random: &mut StdRng, mix: &Mix) -> Change {
     }
 }
 
+/// Draws everyday work on the hosts, or a crash. It begins after `delay`.
+pub(super) fn draw_routine(cluster: &mut Cluster, delay: Duration) -> Vec<Planned> {
+    use Change::*;
+    let (from, mix, random) = (cluster.now() + delay, &cluster.mix, &mut cluster.random);
+    let event = match random.random_range(0..10) {
+        8 | 9 => HostEvent::draw_crash(random, mix),
+        _ if !mix.has_unit => HostEvent::Spurious(ProcessEnded),
+        0 => HostEvent::Spurious(draw_change(random, mix)),
+        // A unit whose process exits with an error is `failed` in the middle of its restart.
+        1 | 2 => {
+            HostEvent::GapBegins(Gap::Restart, Some(pick(random, &[UnitInactive, UnitFailed])))
+        }
+        3 => HostEvent::GapBegins(Gap::Stop, Some(UnitInactive)),
+        4 => HostEvent::GapBegins(Gap::Silence, None),
+        _ => HostEvent::Copies,
+    };
+    let end = matches!(event, HostEvent::GapBegins(..))
+        .then(|| (HostEvent::GapEnds, from + millis(random.random_range(100..GAP_MAX_MS))));
+    let all = [(event, from)].into_iter().chain(end);
+    all.map(|(event, at)| Planned::new(Fault::Event(event), at, Duration::ZERO)).collect()
+}
+
+/// A copy that a monitor has found becomes the service once no other host has that. From then on,
+/// the cluster is to blame for a second one.
+pub(super) fn adopt_copy(cluster: &mut Cluster) {
+    let has_service = |at: usize| {
+        let host = &cluster.hosts[at];
+        let mut calls = host.agent_calls().map(|it| it.1).chain(host.faulty_calls());
+        cluster.runs(at, SERVICE) || calls.any(|it| it.resource == SERVICE && it.action == "start")
+    };
+    if cluster.hosts.iter().any(|it| it.running.has_copy(SERVICE))
+        && !cluster.all().any(has_service)
+    {
+        _ = cluster.hosts.iter_mut().any(|it| it.running.adopt_copy(SERVICE));
+    }
+}
+
 impl HostEvent {
     pub fn draw_crash(random: &mut StdRng, mix: &Mix) -> HostEvent {
         HostEvent::Crash(draw_change(random, mix))
     }
 
-    pub fn draw_harmless(random: &mut StdRng, mix: &Mix) -> HostEvent {
-        match mix.has_unit && random.random() {
-            true => HostEvent::Copies,
-            false => HostEvent::Spurious(draw_change(random, mix)),
-        }
-    }
-
+    /// A unit that is stopped at the regular time of its monitor has failed.
     pub fn is_harmless(self) -> bool {
-        !matches!(self, HostEvent::Crash(_))
+        !matches!(self, HostEvent::Crash(_) | HostEvent::GapBegins(Gap::Stop, _))
     }
 
     pub fn happen(self, cluster: &mut Cluster) {
         for at in cluster.all() {
-            let responds = cluster.responds(at);
+            let (responds, runs) = (cluster.responds(at), cluster.runs(at, SERVICE));
             let running = &mut cluster.hosts[at].running;
             let change = match self {
-                HostEvent::Crash(change) if running.kill(SERVICE) => change,
-                HostEvent::Spurious(change) => change,
-                HostEvent::Copies if responds && running.start_copy(SERVICE) => Change::UnitActive,
-                _ => continue,
+                HostEvent::Crash(change) if running.kill(SERVICE) => Some(change),
+                // systemd repeats only the true state of a copy.
+                HostEvent::Spurious(_) if running.has_copy(SERVICE) => Some(Change::UnitActive),
+                HostEvent::Spurious(change) => Some(change),
+                HostEvent::Copies if responds && running.start_copy(SERVICE) => {
+                    Some(Change::UnitActive)
+                }
+                HostEvent::GapBegins(gap, change) if responds && (runs || gap == Gap::Silence) => {
+                    running.gaps.insert(SERVICE.into(), gap);
+                    change
+                }
+                HostEvent::GapEnds => {
+                    running.gaps.remove(SERVICE).filter(|_| runs).map(|_| Change::UnitActive)
+                }
+                _ => None,
             };
-            if responds {
+            if let Some(change) = change.filter(|_| responds) {
                 cluster.with_host(at, |host, env| host.report_change(env, SERVICE, change));
             }
         }

@@ -27,7 +27,7 @@ use super::extra::Extra;
 use super::facts::Facts;
 use super::faults::{self, Family, Fault, Planned};
 use super::goals::Goal;
-use super::host_events::HostEvent;
+use super::host_events;
 use super::judge::Judge;
 use super::mix::{Mix, millis, pick, seconds};
 use super::node_jobs::NodeJobs;
@@ -156,17 +156,24 @@ impl<D: Driver> Run<D> {
             let most = pick(random, &[10, 2000, 10_000]);
             let pause = millis(random.random_range(0..most));
             if self.cluster.random.random_bool(0.3) {
-                let event = HostEvent::draw_harmless(&mut self.cluster.random, &self.cluster.mix);
-                let at = self.cluster.now() + pause / 2;
-                self.planned.push(Planned::new(Fault::Event(event), at, Duration::ZERO));
+                self.planned.extend(host_events::draw_routine(&mut self.cluster, pause / 2));
             }
             self.run_for(pause);
+        }
+    }
+
+    /// Lets an administrator work on the hosts, in half of the calls.
+    fn draw_routine(&mut self) {
+        if self.cluster.random.random() {
+            self.planned.extend(host_events::draw_routine(&mut self.cluster, Duration::ZERO));
+            self.run_for(seconds(3));
         }
     }
 
     fn play(&mut self, families: &[Family], faults: usize) {
         faults::apply(&mut self.cluster, &[]);
         self.await_calm();
+        self.draw_routine();
         // The first faults often meet a cluster that has been in some state for long.
         let state = families.iter().copied().find(|it| faults::is_state(*it));
         if let Some(state) = state.filter(|_| faults > 0 && self.cluster.random.random()) {
@@ -256,6 +263,7 @@ impl<D: Driver> Run<D> {
         if self.cluster.random.random_bool(0.4) {
             self.await_calm();
         }
+        self.draw_routine();
         if self.cluster.random.random_bool(0.3) {
             self.planned.push(Planned::new(Fault::Change, self.cluster.now(), Duration::ZERO));
             self.run_for(pause.min(seconds(2)));
@@ -381,6 +389,7 @@ impl<D: Driver> Run<D> {
                 self.cluster.all().for_each(|at| self.cluster.run_units(at));
                 self.driver.on_event(&mut self.cluster);
                 self.judge.check_events(&mut self.cluster);
+                self.driver.set_calm(self.judge.is_calm());
                 self.driver.on_round(&mut self.cluster, &self.active);
                 self.driver.on_event(&mut self.cluster);
                 self.judge.check_events(&mut self.cluster);
@@ -415,6 +424,7 @@ impl<D: Driver> Run<D> {
                 planned.until.since(now)
             ));
             planned.may_harm = self.judge.on_fault(cluster, &planned);
+            self.driver.on_fault(&planned);
             faults::begin(cluster, &planned);
             self.active.push(planned);
             has_changed = true;

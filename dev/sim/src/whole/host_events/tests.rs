@@ -1,5 +1,3 @@
-use std::time::Duration;
-
 use agents::systemd::WATCH;
 use generate::parts::{element, list, pairs};
 use pacemaker_client::cib::Op;
@@ -11,8 +9,7 @@ use crate::stack::agents::AgentFault;
 use crate::stack::host::ADMIN;
 use crate::whole::cib_jobs::CibJobs;
 use crate::whole::commands::Setting;
-use crate::whole::faults::Fault;
-use crate::whole::mix::{millis, seconds};
+use crate::whole::mix::{BOUND, seconds};
 use crate::whole::run::Run;
 
 fn cluster(has_unit: bool) -> Run<CibJobs> {
@@ -42,8 +39,10 @@ fn a_reported_crash_does_not_wait_for_the_interval() {
         for _ in 0..2 {
             // Each of the three actions takes up to 300 ms.
             happen(&mut run, HostEvent::Crash(change), millis(1100));
-            assert!(run.cluster.runs(0, SERVICE), "{change:?}");
+            let has_recovered = run.cluster.runs(0, SERVICE);
             run.run_for(seconds(2));
+            assert_eq!(run.cluster.found.violation, None);
+            assert!(has_recovered, "{change:?}");
         }
         run.inject(Fault::ServiceDies, Duration::ZERO);
         run.run_for(seconds(3));
@@ -97,6 +96,7 @@ fn no_failure_is_recorded_early_where_an_administrator_may_be_at_work() {
         configure(&mut run, is_managed(managed));
         happen(&mut run, HostEvent::Crash(change), seconds(3));
         let is_noticed = !failed_actions(&run).is_empty() || !run.cluster.responds(0);
+        assert_eq!(run.cluster.found.violation, None);
         assert_eq!(is_noticed, is_early, "{change:?} {managed} {on_fail}");
     }
 }
@@ -133,7 +133,8 @@ fn only_the_new_copies_are_stopped() {
     for _ in 0..2 {
         happen(&mut run, HostEvent::Copies, millis(1));
         assert_eq!(copies(&run), [1, 2]);
-        run.run_for(seconds(1));
+        run.run_for(seconds(3));
+        assert_eq!(run.cluster.found.violation, None);
         assert!(copies(&run).is_empty());
     }
     assert_untouched(run);
@@ -144,6 +145,7 @@ fn a_copy_stays_while_the_cluster_does_not_manage_the_service() {
     for (setting, staying) in [
         (Setting::Maintenance, &[1, 2][..]),
         (Setting::Unmanaged, &[1, 2]),
+        (Setting::OnlyMonitored, &[1, 2]),
         (Setting::NodeMaintenance(0), &[1, 2]),
         (Setting::NodeMaintenance(1), &[1]),
         (Setting::Disabled, &[0, 1, 2]),
@@ -151,8 +153,10 @@ fn a_copy_stays_while_the_cluster_does_not_manage_the_service() {
     ] {
         let mut run = cluster(true);
         run.inject(Fault::Setting(setting), seconds(90));
-        run.run_for(seconds(3));
+        // The cluster is calm by then.
+        run.run_for(seconds(12));
         happen(&mut run, HostEvent::Copies, seconds(10));
+        assert_eq!(run.cluster.found.violation, None);
         assert_eq!(copies(&run), staying, "{setting:?}");
         run.inject(Fault::Unset(setting), Duration::ZERO);
         run.run_for(seconds(30));
@@ -165,6 +169,7 @@ fn a_copy_that_fails_to_stop_is_retried_without_fencing() {
     let mut run = cluster(true);
     run.inject(Fault::Agent(1, SERVICE, "stop", AgentFault::Fails), seconds(20));
     happen(&mut run, HostEvent::Copies, seconds(30));
+    assert_eq!(run.cluster.found.violation, None);
     assert_eq!(copies(&run), [1]);
     run.run_for(seconds(40));
     assert!(copies(&run).is_empty());
@@ -182,4 +187,58 @@ fn the_stop_of_a_copy_never_follows_the_clusters_start() {
         assert!((1..3).any(|at| run.cluster.runs(at, SERVICE)));
         assert!((1..3).all(|at| run.cluster.hosts[at].running.stops(SERVICE) == 0));
     }
+}
+
+#[test]
+fn a_command_between_two_monitors_stops_nothing() {
+    use Change::*;
+    let mut run = cluster(true);
+    let op = monitor(&run, "restart");
+    configure(&mut run, op);
+    for (gap, change) in [
+        (Gap::Stop, Some(UnitInactive)),
+        (Gap::Restart, Some(UnitInactive)),
+        (Gap::Restart, Some(UnitFailed)),
+    ] {
+        happen(&mut run, HostEvent::GapBegins(gap, change), seconds(5));
+        happen(&mut run, HostEvent::GapEnds, seconds(1));
+    }
+    assert_untouched(run);
+}
+
+#[test]
+fn a_monitor_waits_for_an_answer_until_its_timeout() {
+    for gap in [Gap::Restart, Gap::Silence] {
+        let mut run = cluster(true);
+        // Longer than the interval, so a monitor meets it.
+        happen(&mut run, HostEvent::GapBegins(gap, None), seconds(14));
+        happen(&mut run, HostEvent::GapEnds, seconds(3));
+        assert_untouched(run);
+    }
+}
+
+#[test]
+fn an_early_monitor_waits_while_the_node_stops_another_resource() {
+    let mut run = Run::scripted(Mix { only_node: Some(0), ..Mix::plain(3) }, CibJobs::default());
+    let op = monitor(&run, "restart");
+    configure(&mut run, op);
+    run.inject(Fault::Agent(0, BOUND, "stop", AgentFault::Slow(seconds(5))), seconds(15));
+    run.cluster.hosts[0].running.kill(BOUND);
+    run.wait_for(|it| it.cluster.hosts[0].faulty_calls().next().is_some());
+    happen(&mut run, HostEvent::Crash(Change::ProcessEnded), seconds(3));
+    assert_eq!(run.cluster.found.violation, None);
+    assert_eq!(failed_actions(&run), ["monitor"]);
+}
+
+#[test]
+fn a_probe_finds_the_copies_that_had_to_stay() {
+    let mut run = cluster(true);
+    run.inject(Fault::Setting(Setting::Maintenance), seconds(10));
+    run.run_for(seconds(3));
+    happen(&mut run, HostEvent::Copies, seconds(1));
+    run.inject(Fault::Refresh, Duration::ZERO);
+    run.run_for(seconds(3));
+    assert_eq!(copies(&run), [1, 2]);
+    assert_eq!(run.end(), None);
+    assert!(copies(&run).is_empty());
 }
