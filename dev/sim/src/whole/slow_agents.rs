@@ -1,5 +1,6 @@
-//! Adds ordered resources that crash, and start or stop slowly. Checks [`Rule::OrderBroken`] and
-//! [`Rule::RecoveryWaits`].
+//! Adds ordered resources that crash, and start or stop slowly. Checks the rules for concurrent
+//! transitions: [`Rule::RecoveryWaits`] says when the DC must act during a slow action, and
+//! [`Rule::OrderBroken`] when it may.
 //!
 //! The group of `db` and `app` starts after `disk`, and so does `vm`. [`SERVICE`] is independent.
 
@@ -7,6 +8,7 @@
 mod departure_tests;
 #[cfg(test)]
 mod tests;
+mod waits;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -14,16 +16,13 @@ use std::time::Duration;
 
 use base::Time;
 use generate::parts::{element, list, ruled_location};
-use pacemaker::controld::fsm::State;
 use rand::RngExt;
 use rand::rngs::StdRng;
-use scheduler::held::is_stopping;
-use scheduler::summary::Item;
-use scheduler::{Input, PlanOptions};
 
+use self::waits::Waits;
 use super::cluster::{Cluster, Event};
-use super::commands::{Setting, has_failed_stop, is_unmanaged};
-use super::coverage::Rare;
+use super::commands::{has_failed_stop, is_unmanaged};
+use super::coverage::{Exception, Rare};
 use super::driver::Driver;
 use super::facts::{Facts, Nodes, has_joined, ring_of};
 use super::faults::{Fault, Planned};
@@ -32,22 +31,26 @@ use super::mix::{SERVICE, millis, pick, seconds};
 use crate::rule::Rule;
 use crate::stack::agents::AgentFault;
 use crate::stack::document::dummy;
-use crate::stack::power::host_of;
+use crate::stack::steps::{self, Step};
 
 const RESOURCES: [&str; 4] = ["disk", "db", "app", "vm"];
 /// The first starts before the second, and stops after it.
 const ORDERED: [(&str, &str); 4] = [("disk", "db"), ("db", "app"), ("disk", "app"), ("disk", "vm")];
 /// Below the actions' timeout.
 const DELAY_MAX_MS: u32 = 14_000;
+
+const fn exception(when: &'static str) -> Exception {
+    Exception { rule: Rule::OrderBroken, when }
+}
+
 /// A DC does not know what a node has begun in another partition, or with an earlier controller.
-/// After this time, all of that has ended.
-const KNOWN_AFTER: Duration = seconds(20);
-/// A DC that has gained quorum waits for more nodes, also without a slow action.
-const QUORUM_DELAY: Duration = seconds(5);
-/// For the DC to find an action slow, and for a join.
-const REACTION_TIME: Duration = seconds(2);
-/// Clocks that differ by more have been stepped.
-const CLOCK_TOLERANCE_S: i64 = 5;
+const APART: Exception =
+    exception("an action was requested before the controllers of both nodes had joined one DC");
+const UNMANAGED: Exception = exception("the other resource is in maintenance");
+/// The resource then counts as active.
+const FAILED_STOP: Exception = exception("the stop of the other resource has failed");
+const OTHER_COPY: Exception = exception("the stop has ended one of two copies");
+const REQUESTED: Exception = exception("an administrator has requested the fencing");
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 enum Task {
@@ -71,6 +74,8 @@ struct Action {
     at: usize,
     resource: &'static str,
     task: Task,
+    /// When the executor got the request.
+    requested: Time,
     end: Time,
 }
 
@@ -97,16 +102,16 @@ pub(super) struct SlowAgents {
     running: Vec<Action>,
     /// The latest action of each resource.
     last: BTreeMap<&'static str, Action>,
-    /// For two nodes, or twice the same: since when both have run Pacemaker in one ring.
+    /// Why the latest action of a resource orders nothing.
+    unordered: BTreeMap<&'static str, Exception>,
+    /// The latest request for each node, resource and task.
+    requests: BTreeMap<(usize, &'static str, Task), Time>,
+    /// For two nodes, or twice the same: since when their controllers have been in one ring.
     together: BTreeMap<(usize, usize), Time>,
-    /// The latest process id of each node. It changes when a daemon restarts.
-    pids: BTreeMap<usize, u32>,
     joined: Nodes,
-    /// Since when each node has had quorum.
-    quorate: BTreeMap<usize, Time>,
-    /// After repeated failures, the DC delays further attempts.
-    may_fencing_fail: bool,
-    may_service_fail: bool,
+    /// The targets of an administrator's requests, until the cluster is calm.
+    to_fence: Nodes,
+    waits: Waits,
 }
 
 impl Driver for SlowAgents {
@@ -148,50 +153,62 @@ impl Driver for SlowAgents {
     }
 
     fn on_event(&mut self, cluster: &mut Cluster) {
+        let events = std::mem::take(&mut cluster.events);
+        events.iter().for_each(|(at, event)| self.follow_event(cluster, *at, event));
+        cluster.events = events;
+        for at in cluster.all().filter(|at| cluster.hosts[*at].controller().is_none()) {
+            self.together.retain(|pair, _| pair.0 != at && pair.1 != at);
+        }
         let calls =
             cluster.hosts.iter().flat_map(|host| host.agent_calls().map(|it| (host.at, it)));
         let running = calls.filter_map(|(at, (end, call))| {
             let task = Task::ALL.into_iter().find(|it| it.name() == call.action)?;
             let resource = RESOURCES.into_iter().find(|it| *it == call.resource)?;
-            Some(Action { at, resource, task, end })
+            let requested = *self.requests.get(&(at, resource, task))?;
+            let action = Action { at, resource, task, requested, end };
+            // The next request may already wait.
+            let known = self.running.iter().find(|it| action == Action { requested, ..**it });
+            Some(known.copied().unwrap_or(action))
         });
-        let before = std::mem::replace(&mut self.running, running.collect());
+        let running = running.collect();
+        let before = std::mem::replace(&mut self.running, running);
         for action in self.running.clone().into_iter().filter(|it| !before.contains(it)) {
             cluster.log(format_args!("{} begins", action.describe()));
             self.forget_unordered(cluster);
-            if let Some(fault) = self.broken_order(cluster, &action) {
-                let what = format!("{} begins {fault}", action.describe());
-                cluster.found.report(Rule::OrderBroken, what);
-            }
+            self.check_order(cluster, &action);
             self.last.insert(action.resource, action);
+            self.unordered.remove(action.resource);
             self.delays.remove(&(action.resource, action.task));
             self.set_delays(cluster);
         }
-        for (at, event) in &cluster.events {
-            let state = match event {
-                Event::Starts(id) if id == SERVICE => Rare::RecoveryPasses,
-                Event::ReportsFenced(_) => Rare::FencingPasses,
-                _ => continue,
-            };
-            let is_reached = self.slow(cluster).any(|it| self.are_together(cluster, *at, it.at));
-            cluster.found.reach(state, is_reached);
+    }
+
+    fn on_fault(&mut self, planned: &Planned) {
+        if let Fault::Fence(at) = planned.fault {
+            self.to_fence.insert(at);
         }
+    }
+
+    fn set_calm(&mut self, is_calm: bool) {
+        self.to_fence.retain(|_| !is_calm);
     }
 
     fn on_round(&mut self, cluster: &mut Cluster, active: &[Planned]) {
         self.set_delays(cluster);
-        self.may_fencing_fail |= active
-            .iter()
-            .any(|it| matches!(it.fault, Fault::DevicesFail(_) | Fault::DevicesHang(_)));
-        self.may_service_fail |=
-            active.iter().any(|it| matches!(it.fault, Fault::Agent(.., AgentFault::Fails)));
         self.forget_unordered(cluster);
         let Facts { mut rings, partitions, .. } = Facts::read(cluster);
         self.follow_members(cluster, &rings);
+        self.waits.follow(cluster, active, &rings);
         rings.retain(|it| partitions.contains(it));
-        for what in Vec::from_iter(rings.iter().filter_map(|it| self.needless_wait(cluster, it))) {
-            cluster.found.lasts(Rule::RecoveryWaits, Time::ZERO, REACTION_TIME, what);
+        cluster.found.applies(Rule::RecoveryWaits, false);
+        for ring in &rings {
+            if let Some(slow) = self.slow(cluster).find(|it| ring.contains(&it.at)) {
+                self.waits.check(cluster, ring, slow);
+            }
         }
+        let is_known = |it: &Action| self.are_together(cluster, it.at, it.at, it.requested);
+        let has_known = self.running.iter().any(is_known);
+        cluster.found.applies(Rule::OrderBroken, has_known);
         let slow = BTreeSet::from_iter(self.slow(cluster).map(|it| it.resource));
         let has_crashed =
             |id: &str| cluster.hosts.iter().any(|it| it.running.crashed().contains(id));
@@ -212,13 +229,39 @@ impl SlowAgents {
         cluster.events.push((0, Event::JobActs));
     }
 
+    fn follow_event(&mut self, cluster: &mut Cluster, at: usize, event: &Event) {
+        let now = cluster.now();
+        self.waits.on_event(now, event);
+        let state = match event {
+            Event::Executor(id, Step::Requested(task)) => {
+                let task = match task {
+                    steps::Task::Start => Task::Start,
+                    steps::Task::Stop => Task::Stop,
+                    _ => return,
+                };
+                let resource = RESOURCES.into_iter().find(|it| it == id);
+                return self.requests.extend(resource.map(|it| ((at, it, task), now)));
+            }
+            Event::Fences(target) => return self.check_fencing(cluster, at, *target),
+            Event::Starts(id) if id == SERVICE => Rare::RecoveryPasses,
+            Event::ReportsFenced(_) => Rare::FencingPasses,
+            _ => return,
+        };
+        let is_known = |it: &Action| self.are_together(cluster, at, it.at, it.requested);
+        let is_reached = self.slow(cluster).any(is_known);
+        cluster.found.reach(state, is_reached);
+    }
+
     /// The cluster leaves a resource in maintenance alone, also if it stops what that needs.
-    /// After a failed stop, the resource counts as active.
     fn forget_unordered(&mut self, cluster: &Cluster) {
         for cib in cluster.hosts.iter().filter(|it| it.is_dc()).filter_map(|it| it.document()) {
-            self.last.retain(|id, it| {
-                !(is_unmanaged(cib, id, it.at) || it.task == Task::Stop && has_failed_stop(cib, id))
-            });
+            for (id, last) in &self.last {
+                if is_unmanaged(cib, id, last.at) {
+                    self.unordered.insert(id, UNMANAGED);
+                } else if last.task == Task::Stop && has_failed_stop(cib, id) {
+                    self.unordered.insert(id, FAILED_STOP);
+                }
+            }
         }
     }
 
@@ -238,112 +281,81 @@ impl SlowAgents {
     }
 
     fn follow_members(&mut self, cluster: &Cluster, rings: &[Nodes]) {
-        self.quorate.retain(|at, _| cluster.is_quorate(*at));
-        for at in cluster.all().filter(|at| cluster.is_quorate(*at)) {
-            self.quorate.entry(at).or_insert(cluster.now());
-        }
-        let is_steady = |at: &usize| {
-            let pid = cluster.hosts[*at].next_pid;
-            self.pids.insert(*at, pid) == Some(pid) && cluster.hosts[*at].controller().is_some()
-        };
-        let steady: Nodes = cluster.all().filter(is_steady).collect();
-        self.together.retain(|(a, b), _| {
-            steady.contains(a) && steady.contains(b) && is_member(cluster, *a, *b)
-        });
-        for ring in rings.iter().map(|it| it & &steady) {
-            for pair in ring.iter().flat_map(|a| ring.iter().map(|b| (*a, *b))) {
-                self.together.entry(pair).or_insert(cluster.now());
+        self.together.retain(|(a, b), _| is_member(cluster, *a, *b));
+        for ring in rings {
+            let joined = Vec::from_iter(ring.iter().copied().filter(|at| has_joined(cluster, *at)));
+            if ring.iter().filter(|at| cluster.hosts[**at].is_dc()).count() == 1 {
+                for pair in joined.iter().flat_map(|a| joined.iter().map(|b| (*a, *b))) {
+                    self.together.entry(pair).or_insert(cluster.now());
+                }
             }
         }
     }
 
-    fn are_together(&self, cluster: &Cluster, a: usize, b: usize) -> bool {
-        is_member(cluster, a, b)
-            && [a, b].iter().all(|at| self.pids.get(at) == Some(&cluster.hosts[*at].next_pid))
-            && self.together.get(&(a, b)).is_some_and(|it| cluster.now().since(*it) > KNOWN_AFTER)
+    fn are_together(&self, cluster: &Cluster, a: usize, b: usize, since: Time) -> bool {
+        self.together.get(&(a, b)).is_some_and(|it| *it <= since) && is_member(cluster, a, b)
     }
 
-    /// Says what is wrong with the moment at which `action` begins.
-    fn broken_order(&self, cluster: &Cluster, action: &Action) -> Option<String> {
-        let is_known = |it: &&Action| *it != action && self.are_together(cluster, action.at, it.at);
-        let mut running = self.running.iter().filter(is_known);
-        if let Some(it) =
-            running.find(|it| it.is_ordered_with(action) || action.is_ordered_with(it))
-        {
-            return Some(format!("during {}", it.describe()));
-        }
+    /// Checks the moment at which `action` begins.
+    fn check_order(&self, cluster: &mut Cluster, action: &Action) {
         // A stop ends only its own copy. Another one counts until the cluster stops it, too.
-        let has_other_copy = |stop: &Action| {
+        let has_other_copy = |cluster: &Cluster, stop: &Action| {
             cluster.hosts.iter().any(|host| {
                 cluster.runs(host.at, stop.resource)
                     || host.at != stop.at && host.running.crashed().contains(stop.resource)
             })
         };
-        let is_swapped = |it: &&Action| match (action.task, it.task) {
-            (Task::Start, Task::Stop) => {
-                ORDERED.contains(&(it.resource, action.resource)) && !has_other_copy(it)
-            }
-            (Task::Stop, Task::Start) => {
-                ORDERED.contains(&(action.resource, it.resource))
-                    && cluster.runs(it.at, it.resource)
-            }
-            _ => false,
+        let is_apart = |cluster: &mut Cluster, other: &Action| {
+            let since = other.requested.min(action.requested);
+            let is_known = self.are_together(cluster, action.at, other.at, since);
+            cluster.found.excuses(APART, !is_known)
         };
-        let last = self.last.values().filter(is_known).find(is_swapped)?;
-        Some(format!("although {} was the last action of that resource", last.describe()))
+        let overlaps = |it: &&Action| {
+            *it != action && (it.is_ordered_with(action) || action.is_ordered_with(it))
+        };
+        if let Some(it) = self.running.iter().filter(overlaps).find(|it| !is_apart(cluster, it)) {
+            let what = format!("{} begins during {}", action.describe(), it.describe());
+            cluster.found.report(Rule::OrderBroken, what);
+        }
+        for last in self.last.values() {
+            let is_swapped = match (action.task, last.task) {
+                (Task::Start, Task::Stop) => ORDERED.contains(&(last.resource, action.resource)),
+                (Task::Stop, Task::Start) => {
+                    ORDERED.contains(&(action.resource, last.resource))
+                        && cluster.runs(last.at, last.resource)
+                }
+                _ => false,
+            };
+            let is_one_of_two = last.task == Task::Stop && has_other_copy(cluster, last);
+            let unordered = self.unordered.get(last.resource);
+            if is_swapped
+                && !cluster.found.excuses(OTHER_COPY, is_one_of_two)
+                && !unordered.is_some_and(|it| cluster.found.excuses(*it, true))
+                && !is_apart(cluster, last)
+            {
+                let what = format!(
+                    "{} begins although {} was the last action of that resource",
+                    action.describe(),
+                    last.describe()
+                );
+                cluster.found.report(Rule::OrderBroken, what);
+            }
+        }
     }
 
-    /// What the DC of a ring could do for [`SERVICE`], if it only waits for a slow action.
-    fn needless_wait(&self, cluster: &Cluster, ring: &Nodes) -> Option<String> {
-        let slow = self.slow(cluster).find(|it| ring.contains(&it.at))?;
-        let dc = ring.iter().map(|at| &cluster.hosts[*at]).find(|it| it.is_dc())?;
-        let running = dc.controller()?.transition().into_iter().flat_map(|it| it.1);
-        let running = Vec::from_iter(running.map(|it| it.resource()));
-        let is_unrelated = |id: &Option<&str>| id.is_some_and(|id| RESOURCES.contains(&id));
-        let works = |at: &usize| cluster.responds(*at) && cluster.hosts[*at].controller().is_some();
-        let is_new = |since: &Time| cluster.now().since(*since) < QUORUM_DELAY;
-        let has_other_reason = match dc.controller()?.state() {
-            State::Idle => true,
-            State::PolicyEngine => self.may_service_fail,
-            _ => false,
+    /// A member is fenced only after its stops.
+    fn check_fencing(&self, cluster: &mut Cluster, by: usize, target: usize) {
+        let is_cut_short = |it: &&Action| {
+            (it.at, it.task) == (target, Task::Stop)
+                && it.end > cluster.now()
+                && self.are_together(cluster, by, target, it.requested)
         };
-        // A new DC awaits the actions of an earlier one, but does not list them.
-        let is_busy = ring.iter().flat_map(|at| cluster.hosts[*at].faulty_calls()).any(|call| {
-            call.resource == SERVICE && Task::ALL.iter().any(|it| it.name() == call.action)
-        });
-        if has_other_reason
-            || self.quorate.get(&dc.at).is_some_and(is_new)
-            || !running.iter().all(is_unrelated)
-            || !ring.iter().all(works)
+        if let Some(stop) = self.running.iter().find(is_cut_short)
+            && !cluster.found.excuses(REQUESTED, self.to_fence.contains(&target))
         {
-            return None;
+            let what = format!("n{} fences a member during {}", by + 1, stop.describe());
+            cluster.found.report(Rule::OrderBroken, what);
         }
-        let time_of = |at: usize| cluster.hosts[at].clock.at(cluster.now()).unix_seconds;
-        let input = Input { now: time_of(dc.at), ..Input::default() };
-        let cib = Arc::new(dc.document()?.clone());
-        // Under a DC whose clock is ahead, a fatal failure can expire before it is counted. The
-        // stop then erases its record, and even an idle DC would not plan again.
-        let may_forget = Setting::InvalidParameter.is_on(&cib)
-            && ring.iter().any(|at| time_of(dc.at) - time_of(*at) > CLOCK_TOLERANCE_S);
-        let plan = scheduler::schedule(&cib, PlanOptions { input, ..PlanOptions::default() });
-        let targets = Vec::from_iter(plan.changes.iter().filter_map(|it| match it {
-            Item::Node { task, node, .. } if task.starts_with("Fence") => Some(host_of(node)),
-            _ => None,
-        }));
-        let members = || targets.iter().flatten().filter(|at| ring.contains(at));
-        let has_stop = |at: &usize| {
-            cluster.hosts[*at].agent_calls().any(|(_, call)| is_stopping(&call.action))
-        };
-        // A member is fenced after its stops, and the DC after the other members.
-        let awaits_stop = members().count() == targets.len() && members().any(has_stop);
-        let recovers = |it: &Item| matches!(it, Item::Rsc(it) if it.rsc == SERVICE && !it.blocked);
-        let what = match !targets.is_empty() {
-            true => (!self.may_fencing_fail && !awaits_stop).then_some("fencing")?,
-            false => {
-                (plan.changes.iter().any(recovers) && !is_busy && !may_forget).then_some(SERVICE)?
-            }
-        };
-        Some(format!("{what} waits for {}", slow.describe()))
     }
 }
 

@@ -6,7 +6,7 @@ use super::*;
 use crate::stack::admin;
 use crate::stack::document::{FAR, REMOTE};
 use crate::stack::host::ADMIN;
-use crate::whole::commands::terminal;
+use crate::whole::commands::{Setting, terminal};
 use crate::whole::mix::{Fencing, Mix};
 use crate::whole::run::Run;
 
@@ -49,6 +49,7 @@ fn a_member_is_fenced_after_its_stops_but_during_its_starts() {
         let (mut run, at) = after_a_failed_stop(task);
         let end = run.driver.running[0].end;
         run.wait_for(|it| !it.cluster.machines[at].is_on());
+        assert_eq!(run.cluster.found.violation, None);
         assert_eq!(run.cluster.now() > end, task == Task::Stop, "{task:?}");
         assert!(run.cluster.now() < end + seconds(2));
         assert_eq!(run.end(), None);

@@ -18,7 +18,7 @@ fn during_a_start_of(resource: &'static str, options: &[(&str, &str)]) -> Run<Sl
     run.cluster.with_host(0, |host, env| {
         admin::configure(host, env, ADMIN, Op::Create, "crm_config", set)
     });
-    run.run_for(KNOWN_AFTER + seconds(1));
+    run.run_for(seconds(1));
     begin_slow_start(&mut run, resource, DELAY);
     run
 }
@@ -142,12 +142,13 @@ fn a_service_is_monitored_again_after_its_failed_stop_has_expired() {
 #[test]
 fn a_start_is_swapped_only_with_the_stop_of_the_last_copy() {
     let mut run = Run::scripted(Mix::plain(3), SlowAgents::default());
-    run.run_for(KNOWN_AFTER + seconds(1));
     let host = run.cluster.all().find(|at| run.cluster.runs(*at, "disk")).unwrap();
-    let start = Action { at: host, resource: "app", task: Task::Start, end: run.cluster.now() };
+    let now = run.cluster.now();
+    let start = Action { at: host, resource: "app", task: Task::Start, requested: now, end: now };
     run.driver.crash(&mut run.cluster, "disk");
     for at in run.cluster.all() {
         run.driver.last.insert("disk", Action { at, resource: "disk", task: Task::Stop, ..start });
-        assert_eq!(run.driver.broken_order(&run.cluster, &start).is_some(), at == host);
+        run.driver.check_order(&mut run.cluster, &start);
+        assert_eq!(run.cluster.found.violation.take().is_some(), at == host);
     }
 }
