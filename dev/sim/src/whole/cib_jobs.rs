@@ -4,6 +4,11 @@
 //! stay undone. The `rules` see each step.
 
 mod change;
+mod drain;
+mod plan;
+mod revert;
+#[cfg(test)]
+mod rule_tests;
 mod rules;
 mod service;
 mod terminal;
@@ -183,6 +188,17 @@ impl Driver for CibJobs {
             self.terminals.retain(|it| it.watch.at != *at);
             self.finishers.remove(at);
         }
+        let events = std::mem::take(&mut cluster.events);
+        events.iter().for_each(|(at, event)| self.rules.on_event(cluster, *at, event));
+        cluster.events = events;
+    }
+
+    fn on_fault(&mut self, planned: &Planned) {
+        self.rules.on_fault(planned);
+    }
+
+    fn set_calm(&mut self, is_calm: bool) {
+        self.rules.set_calm(is_calm);
     }
 
     fn on_round(&mut self, cluster: &mut Cluster, active: &[Planned]) {

@@ -6,7 +6,10 @@ use xml::Element;
 use crate::stack::admin::value_in;
 use crate::stack::agents::BROKEN;
 use crate::stack::power::host_of;
-use crate::whole::mix::SERVICE;
+use crate::whole::cluster::Cluster;
+use crate::whole::commands::Setting;
+use crate::whole::facts::{Nodes, ring_of};
+use crate::whole::mix::{BOUND, SERVICE};
 
 const PRIMITIVE: [&str; 3] = ["configuration", "resources", "primitive"];
 const CONSTRAINTS: [&str; 2] = ["configuration", "constraints"];
@@ -54,6 +57,23 @@ impl Change {
 
 pub(super) fn version(cib: &Element) -> Option<u32> {
     value_in(cib.at(&PRIMITIVE), "version")?.parse().ok()
+}
+
+/// The members of the ring of `at` on which this configuration allows a service.
+pub(super) fn places(cluster: &Cluster, at: usize, cib: &Element, id: &str) -> Nodes {
+    let mut all = ring_of(cluster, at);
+    all.retain(|it| {
+        !Setting::Standby(*it).is_on(cib)
+            && (id != SERVICE || Change::of(cib).banned != Some(*it))
+            && (id != BOUND || cluster.mix.only_node == Some(*it))
+    });
+    all
+}
+
+/// Whether any resource has a fail count.
+pub(super) fn has_failures(cib: &Element) -> bool {
+    let mut all = cib.child("status").into_iter().flat_map(Element::descendants);
+    all.any(|it| it.get("name").is_some_and(|name| name.starts_with("fail-count-")))
 }
 
 pub(super) fn add_move(cib: &mut Element, to: usize) {

@@ -1,4 +1,5 @@
-//! The rules for jobs, in addition to the judge's.
+//! The rules for all jobs, in addition to the judge's. It passes each step on to the rules for the
+//! `drain`, the `revert` and the `plan`.
 
 use std::collections::BTreeSet;
 
@@ -13,16 +14,21 @@ use plans::unit_tasks::UnitTasks;
 use status::jobs::Job;
 use status::model::NodeState;
 use status::problems::Kind;
-use status::turn::Stage;
+use status::turn::{Holder, Progress, Stage};
 use xml::Element;
 
 use super::change::{Change, has_move, version};
+use super::drain::Drain;
+use super::plan::Plan;
+use super::revert::Revert;
+use super::terminal::Command;
 use super::{TIMEOUT_S, turn_of};
 use crate::rule::Rule;
-use crate::whole::cluster::Cluster;
+use crate::stack::power::host_of;
+use crate::whole::cluster::{Cluster, Event};
 use crate::whole::commands::Setting;
-use crate::whole::coverage::Rare;
-use crate::whole::facts::{Nodes, ring_of};
+use crate::whole::coverage::{Exception, Rare};
+use crate::whole::facts::{Nodes, has_joined, ring_of};
 use crate::whole::faults::{Fault, Planned};
 use crate::whole::mix::{SERVICE, seconds};
 
@@ -31,8 +37,31 @@ const STAGES: u32 = 5;
 /// Limits the writes of all nodes after the last command or fault.
 const WRITES_MAX: u32 = 60;
 
+const NO_DC: Exception =
+    Exception { rule: Rule::JobStuck, when: "the node has no quorum, or has not joined a DC" };
+const DRAINED: Exception = Exception { rule: Rule::JobStuck, when: "a node is drained by hand" };
+const AT_WORK: Exception = Exception {
+    rule: Rule::ServiceDown,
+    when: "a node is drained by hand, or the program of `maintain` runs there",
+};
+
+/// How long the cluster has been left alone.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Peace {
+    /// The time of the last command, or the last round with a fault or a missing node.
+    pub since: Time,
+    /// Whether no fault lasts, and all nodes have joined one ring.
+    pub lasts: bool,
+    /// Whether the ring has also dealt with all faults, and has nothing to do.
+    pub is_calm: bool,
+}
+
 #[derive(Default)]
 pub(super) struct Rules {
+    peace: Peace,
+    drain: Drain,
+    revert: Revert,
+    plan: Plan,
     /// The versions whose trial some node has decided to end.
     judged: BTreeSet<Option<u32>>,
     /// The nodes that the administrator has ever put in standby.
@@ -42,11 +71,11 @@ pub(super) struct Rules {
     writes: u32,
 }
 
-fn trial_of(cib: &Element) -> Option<Trial> {
+pub(super) fn trial_of(cib: &Element) -> Option<Trial> {
     Trial::of(cib).expect("the trial is readable")
 }
 
-/// A broken change is kept if the service did not run before it. On trial, it excuses nothing.
+/// On trial, a broken change excuses nothing. The rules for the `revert` check each end of a trial.
 pub(in crate::whole) fn stays_broken(cib: &Element) -> bool {
     Change::of(cib).is_broken && trial_of(cib).is_none()
 }
@@ -61,8 +90,12 @@ pub(in crate::whole) fn may_end_standby(cib: &Element, at: usize) -> bool {
     turn_of(cib).is_some_and(|it| {
         it.node == format!("n{}", at + 1)
             && !it.keeps_standby
-            && (!matches!(it.stage, Stage::Drained | Stage::Working)
-                || matches!(it.holder, status::turn::Holder::Job { earlier: None, .. }))
+            && match (&it.stage, &it.holder) {
+                (Stage::Drained, _) => false,
+                (Stage::Working, Holder::Job { earlier, .. }) => earlier.is_none(),
+                (Stage::Working, _) => it.progress == Progress::Succeeded,
+                _ => true,
+            }
     })
 }
 
@@ -76,9 +109,55 @@ fn summaries(cib: &Element) -> Vec<String> {
 }
 
 impl Rules {
-    /// The first step of a command.
-    pub fn on_command(&mut self, cluster: &mut Cluster, at: usize, seen: &Seen, step: &Step) {
-        let Step::Change(_, cib) = step else { return };
+    pub fn on_fault(&mut self, planned: &Planned) {
+        if let Fault::Setting(Setting::Standby(at)) = planned.fault {
+            self.standby.insert(at);
+        }
+        if planned.may_harm {
+            self.peace = Peace { since: planned.from, ..Peace::default() };
+            self.plan.forget();
+        }
+        if planned.until > planned.from {
+            (self.disturbed, self.writes) = (planned.from, 0);
+        }
+    }
+
+    pub fn set_calm(&mut self, is_calm: bool) {
+        self.peace.is_calm = is_calm;
+    }
+
+    pub fn on_event(&mut self, cluster: &mut Cluster, at: usize, event: &Event) {
+        self.revert.on_event(cluster, at, event);
+        self.plan.on_event(cluster, at, event);
+    }
+
+    /// A command has not begun its job, and waits.
+    pub fn on_wait(&self, cluster: &mut Cluster, at: usize, command: Command) {
+        match command {
+            Command::Drain(node) => self.drain.on_wait(cluster, at, node, self.peace),
+            Command::Maintain(_) => self.drain.on_wait(cluster, at, at, self.peace),
+            _ => {}
+        }
+    }
+
+    /// The first write of a command.
+    pub fn on_command(
+        &mut self,
+        cluster: &mut Cluster,
+        at: usize,
+        command: Command,
+        seen: &Seen,
+        cib: &Element,
+    ) {
+        self.plan.on_command(cluster, command, seen, cib, self.peace.is_calm);
+        match command {
+            Command::Drain(_) | Command::Maintain(_) => {
+                self.drain.on_taking(cluster, at, seen, cib)
+            }
+            Command::Apply(_) => self.revert.on_apply(cluster, at, seen, cib),
+            _ => {}
+        }
+        self.peace = Peace { since: cluster.now(), is_calm: false, ..self.peace };
         (self.disturbed, self.writes) = (cluster.now(), 0);
         let is_correction = trial_of(&seen.cib).is_some() && version(cib) > version(&seen.cib);
         cluster.found.reach(Rare::TrialReplaced, is_correction);
@@ -102,6 +181,7 @@ impl Rules {
                     .report(Rule::OrderBroken, format!("n{} deletes {id} while it runs", at + 1));
             }
         }
+        self.revert.on_write(cluster, at, seen, cib, self.peace);
         let jobs = summaries(cib);
         cluster.log(format_args!(
             "n{} writes version {:?} with the jobs {jobs:?}",
@@ -122,28 +202,11 @@ impl Rules {
     pub fn on_step(&mut self, cluster: &mut Cluster, at: usize, seen: &Seen, step: &Step) {
         let Step::Change(_, cib) = step else { return };
         self.on_write(cluster, at, seen, cib);
-        if version(cib) == version(&seen.cib) {
-            return;
+        self.drain.on_step(cluster, at, seen, cib, self.peace);
+        if version(cib) != version(&seen.cib) {
+            cluster.found.reach(Rare::Reverted, true);
+            self.revert.on_revert(cluster, at, seen, cib);
         }
-        cluster.found.reach(Rare::Reverted, true);
-        let (tried, ring) = (Change::of(&seen.cib), ring_of(cluster, at));
-        let Some(service) = seen.model.resource(SERVICE).filter(|_| !tried.is_broken) else {
-            return;
-        };
-        let is_place =
-            |it: &usize| Change::of(cib).banned != Some(*it) && !Setting::Standby(*it).is_on(cib);
-        let runs = ring.iter().any(|it| cluster.runs(*it, SERVICE));
-        let has_failed_stop = service.failures.iter().any(|it| it.task == "stop");
-        let harm = match runs && !has_failed_stop {
-            true if !ring.iter().any(is_place) => "leaves no node for",
-            true if service.failures.is_empty() && seen.idle_for.is_some() => {
-                "restarts the healthy"
-            }
-            _ => return,
-        };
-        cluster
-            .found
-            .report(Rule::RevertHarms, format!("the revert by n{} {harm} {SERVICE}", at + 1));
     }
 
     /// Call it in each round for each node that has a job.
@@ -151,8 +214,11 @@ impl Rules {
         let is_reported = seen.model.problems.iter().any(|it| it.typed.0 == Kind::PlannedWorkStuck);
         cluster.found.reach(Rare::JobOverdue, is_reported);
         let is_drained = turn_of(&seen.cib).is_some_and(|it| it.stage == Stage::Drained);
-        if seen.can_decide() && !is_reported && summaries(&seen.cib).len() > usize::from(is_drained)
-        {
+        let has_dc = cluster.is_quorate(at) && has_joined(cluster, at);
+        let is_in_force =
+            !cluster.found.excuses(DRAINED, is_drained && summaries(&seen.cib).len() == 1)
+                && !cluster.found.excuses(NO_DC, !has_dc);
+        if cluster.found.applies(Rule::JobStuck, is_in_force) && !is_reported {
             let what = format!("n{} has a job, and does not report it as stuck", at + 1);
             // The node service takes the turn with a longer limit.
             let of_turn = turn_of(&seen.cib).map_or(0, |it| it.timeout_s + TIMEOUT_S);
@@ -161,16 +227,35 @@ impl Rules {
         }
     }
 
-    /// What a job has changed must never be there without the job.
     pub fn check_round(&mut self, cluster: &mut Cluster, active: &[Planned]) {
-        for planned in active {
-            if let Fault::Setting(Setting::Standby(at)) = planned.fault {
-                self.standby.insert(at);
-            }
-            if planned.from > self.disturbed {
-                (self.disturbed, self.writes) = (planned.from, 0);
-            }
+        let members = 0..cluster.mix.nodes;
+        let is_whole = members.clone().all(|at| {
+            has_joined(cluster, at)
+                && cluster.is_quorate(at)
+                && ring_of(cluster, at).len() == members.len()
+        });
+        let has_fault = active.iter().any(|it| it.may_harm);
+        self.peace.lasts = is_whole && !has_fault;
+        if !self.peace.lasts {
+            self.peace = Peace { since: cluster.now(), ..Peace::default() };
         }
+        self.drain.check_round(cluster, self.peace);
+        self.revert.check_round(cluster, self.peace);
+        self.plan.check_round(cluster, self.peace.is_calm);
+        self.check_leftovers(cluster);
+        if let Some(cib) = cluster.hosts.iter().filter_map(|it| it.document()).next()
+            && !cluster.all().any(|at| cluster.runs(at, SERVICE))
+            && let Some(turn) = turn_of(cib).filter(|it| !it.keeps_standby)
+        {
+            let stays = host_of(&turn.node).is_some_and(|at| !may_end_standby(cib, at));
+            cluster.found.excuses(AT_WORK, stays);
+        }
+    }
+
+    /// What a job has changed must never be there without the job.
+    fn check_leftovers(&self, cluster: &mut Cluster) {
+        cluster.found.applies(Rule::JobStuck, false);
+        cluster.found.applies(Rule::JobLost, true);
         for at in cluster.all() {
             let Some(cib) = cluster.hosts[at].document() else { continue };
             let is_stray = |node: usize| {
@@ -186,7 +271,7 @@ impl Rules {
                 && FailoverTest::of(cib) == Ok(None)
             {
                 "a constraint without its move"
-            } else if turn_of(cib).is_some_and(|it| it.holder == status::turn::Holder::Test)
+            } else if turn_of(cib).is_some_and(|it| it.holder == Holder::Test)
                 && FailoverTest::of(cib) == Ok(None)
             {
                 "a turn without its test"

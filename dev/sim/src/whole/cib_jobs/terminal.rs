@@ -105,9 +105,10 @@ impl Terminal {
             Ok(step) => step,
             Err(then) => return then,
         };
-        match self.has_begun {
-            true => rules.on_step(cluster, at, seen, &step),
-            false => rules.on_command(cluster, at, seen, &step),
+        match (self.has_begun, &step) {
+            (true, _) => rules.on_step(cluster, at, seen, &step),
+            (false, Step::Change(_, cib)) => rules.on_command(cluster, at, command, seen, cib),
+            (false, Step::Wait(_)) => rules.on_wait(cluster, at, command),
         }
         self.watch.perform(cluster, step);
         Then::Continue

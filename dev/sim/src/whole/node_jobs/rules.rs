@@ -13,8 +13,13 @@ use super::member::Member;
 use crate::rule::Rule;
 use crate::stack::admin::value_in;
 use crate::whole::cluster::Cluster;
-use crate::whole::coverage::Rare;
+use crate::whole::coverage::{Exception, Rare};
 use crate::whole::mix::seconds;
+
+const PARTLY_DONE: Exception = Exception {
+    rule: Rule::JobLost,
+    when: "a job reports that it is not complete, and leaves its turn to the administrator",
+};
 
 #[derive(Default)]
 pub(super) struct Rules {
@@ -124,14 +129,10 @@ impl Rules {
         {
             return;
         }
-        // A job that says so may leave its turn to the administrator.
-        let is_complete = |id: &str| {
-            let mut all = self.results.iter();
-            all.any(|it| it.0.to_string() == id && !matches!(it.1, Err(Error::PartlyDone(_))))
-        };
         if let Ok(Some(Turn { stage: Stage::Working, holder: Holder::Job { id, .. }, .. })) =
             Turn::of(cib)
-            && is_complete(&id)
+            && let Some((_, result)) = self.results.iter().find(|it| it.0.to_string() == id)
+            && !cluster.found.excuses(PARTLY_DONE, matches!(result, Err(Error::PartlyDone(_))))
         {
             cluster.found.report(Rule::JobLost, format!("job {id} has left its turn"));
         }
