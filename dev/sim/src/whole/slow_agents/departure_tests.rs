@@ -178,3 +178,50 @@ fn a_remote_host_that_does_not_answer_after_a_restart_of_the_cluster_is_fenced()
     assert!(run.cluster.now() < end && run.cluster.remotes.is_on(REMOTE));
     assert_eq!(run.end(), None);
 }
+
+/// Collects the first request after each failed start.
+#[derive(Default)]
+struct AfterFailedStarts {
+    failed: Nodes,
+    requests: Vec<steps::Task>,
+}
+
+impl Driver for AfterFailedStarts {
+    fn on_event(&mut self, cluster: &mut Cluster) {
+        for (at, event) in &cluster.events {
+            match event {
+                Event::Executor(_, Step::ReportsFailure(steps::Task::Start)) => {
+                    self.failed.insert(*at);
+                }
+                Event::Executor(id, Step::Requested(task)) if id == SERVICE => {
+                    self.requests.extend(self.failed.remove(at).then_some(task));
+                }
+                _ => {}
+            }
+        }
+    }
+}
+
+/// By the DC's clock, the failure is older than `failure-timeout` until its fail count is written.
+#[test]
+fn a_failed_start_is_recovered_under_a_dc_whose_clock_is_ahead() {
+    let mut run = Run::scripted(Mix::plain(3), AfterFailedStarts::default());
+    let dc = run.cluster.all().find(|at| run.cluster.hosts[*at].is_dc()).unwrap();
+    run.inject(Fault::ClockStep(dc, 3600), Duration::ZERO);
+    for at in run.cluster.all().filter(|at| *at != dc) {
+        run.inject(Fault::Agent(at, SERVICE, "start", AgentFault::Fails), seconds(100));
+    }
+    run.inject(Fault::Setting(Setting::Standby(dc)), seconds(100));
+    run.inject(Fault::ServiceDies, Duration::ZERO);
+    let is_starting = |it: &Run<_>| it.cluster.hosts.iter().any(|it| it.faulty_calls().count() > 0);
+    for _ in 0..4 {
+        run.wait_for(is_starting);
+        // This delays the fail count.
+        let attrd = pacemaker::pacemakerd::Daemon::Attrd;
+        run.inject(Fault::DaemonKilled(dc, attrd), Duration::ZERO);
+        run.wait_for(|it| !is_starting(it));
+    }
+    run.run_for(seconds(5));
+    assert_eq!(run.driver.requests, [steps::Task::Stop; 4]);
+    assert_eq!(run.end(), None);
+}
