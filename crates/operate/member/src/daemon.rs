@@ -169,8 +169,7 @@ impl Daemon {
 
     fn follow_files(&self) {
         let state = self.service.state();
-        let step = state.current().and_then(Record::step);
-        self.host.follow_files(!matches!(step, Some(Step::Install(_))), state.changing_witness());
+        self.host.follow_files(state.are_files_final(), state.changing_witness());
     }
 
     fn perform(&mut self) -> Result<(), Error> {

@@ -1,9 +1,9 @@
 //! The I/O around the crate `witness`.
 //!
 //! On the witness's host, `command` is `quorate witness` and `daemon` is the service. On the nodes,
-//! [`add`] and [`remove`] change the cluster, and `voter` is the client, which runs in
-//! `quorate-member`. `control` is what that client shares with the distribution's, and `qdevice`
-//! sets the latter up.
+//! [`add`] and [`remove`] change the cluster, and `voter` is the shell of the client
+//! (`member::voter`), which runs in `quorate-member`. `control` is what that client shares with the
+//! distribution's, and `qdevice` sets the latter up.
 
 mod change;
 pub(crate) mod command;

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::job::{Rank, Record, Secret, SecretKind, Verdict};
+use crate::job::{Rank, Record, Secret, SecretKind, Step, Verdict};
 use crate::published::Ended;
 
 /// A command that was suspended still finds the result of its job among these.
@@ -43,6 +43,11 @@ impl State {
         let is_change = job.secret_kind == Some(SecretKind::WitnessCredentials)
             && !job.confs.iter().all(|it| witness::conf::is_configured(it));
         job.confs.iter().find(|it| is_change && witness::conf::is_configured(it)).map(Vec::as_slice)
+    }
+
+    /// False while other nodes may lack the files that a job installs.
+    pub fn are_files_final(&self) -> bool {
+        !matches!(self.current().and_then(Record::step), Some(Step::Install(_)))
     }
 
     pub(super) fn adopt(&mut self, record: Record) {

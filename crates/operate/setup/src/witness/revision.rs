@@ -7,6 +7,7 @@ use std::time::{Duration, Instant, SystemTime};
 use admin::source::{Call, CibLocation, OpenMode};
 use base::paths::CIB;
 use cib::operation::call::NO_CHILDREN;
+use member::voter::Input;
 use status::partition::configuration_version;
 use witness::wire::Revision;
 use xml::Element;
@@ -16,8 +17,6 @@ use crate::machine::TOOL;
 /// The controller's file with the last quorate ring that had the CIB.
 const LAST_QUORUM: &str = "last-quorum";
 const INTERVAL: Duration = Duration::from_millis(500);
-/// How long a report to the witness waits for a fresh revision.
-const RENEWAL_TIMEOUT: Duration = Duration::from_millis(500);
 
 pub(super) struct Watcher {
     requests: Sender<Instant>,
@@ -50,13 +49,15 @@ impl Watcher {
     }
 
     pub fn is_renewing(&self) -> bool {
-        self.pending.is_some_and(|since| since.elapsed() < RENEWAL_TIMEOUT)
+        self.pending.is_some_and(|since| since.elapsed() < INTERVAL)
     }
 
-    pub fn poll(&mut self) -> Option<Revision> {
+    pub fn poll(&mut self) -> Option<Input> {
         let (revision, request) = self.results.try_recv().ok()?;
-        self.pending.take_if(|it| Some(*it) == request);
-        Some(revision)
+        Some(match self.pending.take_if(|it| Some(*it) == request) {
+            Some(_) => Input::Renewed(revision),
+            None => Input::Revision(revision),
+        })
     }
 }
 

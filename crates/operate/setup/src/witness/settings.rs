@@ -1,7 +1,5 @@
 //! What a node knows about its witness besides `corosync.conf`.
 
-use std::collections::BTreeMap;
-
 use corosync_conf::device_client::DeviceClient;
 use serde::{Deserialize, Serialize};
 
@@ -14,9 +12,6 @@ pub(super) struct Credentials {
     /// The witness's certificate, and the cluster's. `None` without TLS.
     pub tls: Option<(Fingerprint, Identity)>,
 }
-
-/// The configured nodes by id, and `config_version`.
-pub(super) type Nodes = (BTreeMap<u32, String>, Option<u64>);
 
 /// Whether `quorate-member` is the client of the quorum device on this node.
 pub fn is_ours() -> bool {

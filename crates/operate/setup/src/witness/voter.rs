@@ -1,77 +1,40 @@
-//! The witness's client on a node. It has its own thread in `quorate-member`, which never waits for
-//! the disk, a name server or Pacemaker.
+//! The I/O of the witness's client on a node. It has its own thread in `quorate-member`, which never
+//! waits for the disk, a name server or Pacemaker. `member::voter` makes the decisions.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, TryRecvError, channel};
-use std::sync::{Arc, LazyLock, Mutex};
+use std::sync::{Arc, LazyLock, Mutex, MutexGuard, PoisonError};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
+use base::NodeId;
 use base::paths::WITNESS_CREDENTIALS;
-use base::{NodeId, Time};
 use corosync_client::cmap::{Cmap, Value};
-use corosync_client::votequorum::{Event, Votequorum};
-use corosync_client::{CsError, RingId, TRACK_CHANGES, TRACK_CURRENT, retry};
+use corosync_client::votequorum::Votequorum;
+use corosync_client::{CsError, TRACK_CHANGES, TRACK_CURRENT, retry};
 use corosync_conf::device_client::DeviceClient;
 use corosync_conf::file;
-use corosync_conf::text::Conf;
+use member::voter::{DEVICE_KEY, DEVICE_NAME, Input, Orders, Output, Session, Test};
 use qb::mainloop::now;
 use rustix::event::{PollFd, PollFlags};
 use witness::TROUBLE_KEY;
-use witness::client::{Client, Input, Memory, Output, Settings, Tests};
-use witness::conf::Device;
-use witness::wire::{Heuristics, Node, Ring, Tls};
+use witness::wire::Tls;
 
 use super::control::{Control, Status};
 use super::heuristics;
 use super::revision::Watcher;
-use super::settings::{Credentials, Nodes};
+use super::settings::Credentials;
 use super::stream::{self, Stream};
 use crate::{sbd, tls};
 
-/// corosync-qdevice uses the same name, so one cluster can have both clients.
-const NAME: &str = "Qdevice";
-/// The cmap key with the client's [`Memory`], which must end with the engine.
+/// The cmap key with the client's `Memory`, which must end with the engine.
 const MEMORY_KEY: &str = "quorate.witness_memory";
 /// How often the thread looks for the results of other threads, and for new settings.
 const BUSY_INTERVAL: Duration = Duration::from_millis(10);
 const IDLE_INTERVAL: Duration = Duration::from_millis(500);
 
-#[derive(Clone, PartialEq, Eq)]
-struct Wanted {
-    device: Device,
-    credentials: Credentials,
-    nodes: Nodes,
-}
-
-impl Wanted {
-    fn witness(&self) -> (&str, u16, &Credentials) {
-        (&self.device.host, self.device.port, &self.credentials)
-    }
-}
-
-/// What the files ask of this client.
-#[derive(Clone, PartialEq, Eq)]
-enum Duty {
-    Vote(Box<Wanted>),
-    /// End as soon as the engine has no quorum device either.
-    Finish,
-    /// The device is `corosync-qdevice`'s. End when no node is missing, or the engine has no device.
-    Leave,
-}
-
-impl Duty {
-    /// Whether the session that votes with `current` ends. Without its vote, a partition that lacks a
-    /// node may lose quorum.
-    fn ends(&self, current: &Wanted, members: usize, has_device: impl FnOnce() -> bool) -> bool {
-        let is_whole = |wanted: &Wanted| members >= wanted.nodes.0.len();
-        match self {
-            Duty::Vote(next) => **next != *current && is_whole(next),
-            Duty::Finish => !has_device(),
-            Duty::Leave => is_whole(current) || !has_device(),
-        }
-    }
-}
+type Duty = member::voter::Duty<Credentials>;
+type Wanted = member::voter::Wanted<Credentials>;
 
 enum Update {
     Settings(Duty),
@@ -81,25 +44,28 @@ enum Update {
 /// The settings with which the thread has the vote.
 type Voting = Arc<Mutex<Option<Wanted>>>;
 
+fn lock(voting: &Voting) -> MutexGuard<'_, Option<Wanted>> {
+    voting.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
 /// Starts the thread when the node gets a witness, and passes the settings to it.
 #[derive(Default)]
 pub(crate) struct Voter {
     thread: Option<(JoinHandle<()>, Sender<Update>)>,
     voting: Voting,
     has_mixed_votes: Arc<AtomicBool>,
-    known: Option<Result<Duty, String>>,
+    orders: Orders<Credentials>,
 }
 
 impl Voter {
     /// Whether the engine has the vote of the witness that the files name.
     pub fn has_vote(&self) -> bool {
-        let Some(Ok(Duty::Vote(wanted))) = &self.known else { return false };
-        self.voting.lock().is_ok_and(|it| it.as_ref() == Some(wanted))
+        self.orders.has_vote(lock(&self.voting).as_ref())
     }
 
     /// Whether the files name a witness whose vote the engine does not have.
     pub fn lacks_vote(&self) -> bool {
-        matches!(self.known, Some(Ok(Duty::Vote(_)))) && !self.has_vote()
+        self.orders.lacks_vote(lock(&self.voting).as_ref())
     }
 
     pub fn force(&self, members: Vec<u32>) {
@@ -114,17 +80,10 @@ impl Voter {
     pub fn update(&mut self, is_final: bool, changing: Option<&[u8]>) {
         self.has_mixed_votes.store(changing.is_some(), Ordering::Relaxed);
         if self.thread.take_if(|(thread, _)| thread.is_finished()).is_some() {
-            self.known = None;
+            self.orders = Orders::default();
         }
         let read = read_duty(changing);
-        // A new witness takes a connection as proof that this node has left the old one.
-        if let (Some(Ok(Duty::Vote(old))), Ok(Duty::Vote(new))) = (&self.known, &read)
-            && !is_final
-            && old.witness() != new.witness()
-        {
-            return;
-        }
-        if self.known.replace(read.clone()).as_ref() == Some(&read) {
+        if !self.orders.accepts(&read, is_final) {
             return;
         }
         match (read, &self.thread) {
@@ -153,8 +112,7 @@ static SBD_SETTINGS: LazyLock<Option<String>> = LazyLock::new(|| {
 });
 
 fn read_duty(changing: Option<&[u8]>) -> Result<Duty, String> {
-    // A job may remove the credentials while the engine still counts on the vote.
-    let end = if changing.is_some() { Duty::Finish } else { Duty::Leave };
+    let end = Duty::without_credentials(changing.is_some());
     let credentials = match std::fs::read(WITNESS_CREDENTIALS.path()) {
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(end),
         Ok(bytes) if bytes.is_empty() => return Ok(end),
@@ -167,14 +125,9 @@ fn read_duty(changing: Option<&[u8]>) -> Result<Duty, String> {
     }
     let credentials = credentials.and_then(|bytes| Ok(serde_json::from_slice(&bytes)?));
     let credentials = credentials.map_err(|error| format!("{WITNESS_CREDENTIALS}: {error}"))?;
-    let conf = Conf::parse(text).map_err(|error| error.to_string())?;
-    let names = member::nodes::from_conf(text)?.into_iter().map(|it| (it.id.0, it.name));
-    let version = conf.last("totem.config_version").and_then(|it| it.parse().ok());
-    let nodes = (names.collect(), version);
     let settings = SBD_SETTINGS.as_ref().map(|path| std::fs::read(path).unwrap_or_default());
     let watchdog_s = settings.map_or(0, |it| sbd::Settings::read(&it).reset_s());
-    let vote = |device| Duty::Vote(Box::new(Wanted { device, credentials, nodes }));
-    Ok(Device::read(&conf, watchdog_s)?.map_or(Duty::Finish, vote))
+    Duty::read(text, credentials, watchdog_s)
 }
 
 /// Waits while `corosync-qdevice` runs. Returns `None` if our client is no longer needed.
@@ -207,34 +160,23 @@ fn run(
 ) -> Result<(), CsError> {
     let Some(control) = take_control(&mut duty, updates)? else { return Ok(()) };
     while let Duty::Vote(current) = duty.clone() {
-        let mut session = Session::start(*current)?;
-        loop {
-            session.handle(Input::MixedVotes(has_mixed_votes.load(Ordering::Relaxed)))?;
-            session.step(&control)?;
-            control.serve(|| session.status());
-            if let Ok(mut voting) = voting.lock() {
-                // The engine may still have the vote of the previous witness.
-                let has_vote = session.has_vote && session.client.is_granted();
-                *voting = has_vote.then(|| session.wanted.clone());
-            }
+        let mut shell = Shell::start(*current)?;
+        let mut has_ended = false;
+        while !has_ended {
+            shell.handle(Input::MixedVotes(has_mixed_votes.load(Ordering::Relaxed)))?;
+            shell.step(&control)?;
+            control.serve(|| shell.status());
+            *lock(voting) = shell.session.voting().cloned();
             for update in updates.try_iter() {
                 match update {
                     Update::Settings(next) => duty = next,
-                    Update::Force(members) => session.handle(Input::Force(members))?,
+                    Update::Force(members) => shell.handle(Input::Force(members))?,
                 }
             }
-            if session.is_replaced_by(&duty)? {
-                break;
-            }
+            let has_device = || shell.cmap.get_str(DEVICE_KEY) != Ok(None);
+            has_ended = shell.session.follow(now(), &duty, has_device);
+            shell.perform()?;
         }
-        // Like a restart of the client: a ring that forms meanwhile waits for the vote. This ring has
-        // all nodes, so it may keep its vote until another witness answers. A single node needs that.
-        if matches!(duty, Duty::Vote(_)) {
-            continue;
-        }
-        patiently(|| session.engine.qdevice_unregister(NAME))?;
-        session.remember(&Memory::default())?;
-        session.publish(None);
     }
     Ok(())
 }
@@ -251,103 +193,60 @@ fn spawn<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> Receiv
     result
 }
 
-/// The client with one set of settings.
-struct Session {
-    wanted: Wanted,
-    client: Client,
+/// The connections and threads of one session.
+struct Shell {
+    session: Session<Credentials>,
     engine: Votequorum,
     cmap: Cmap,
-    node: u32,
-    membership: Option<(Ring, Vec<u32>)>,
-    has_vote: bool,
+    node: NodeId,
     revision: Watcher,
     stream: Option<Stream>,
     connecting: Option<Receiver<std::io::Result<Stream>>>,
-    /// The running test, and when it counts as failed.
-    testing: Option<(Ring, Time, Receiver<bool>)>,
+    testing: Option<Receiver<bool>>,
     trouble: Option<String>,
     is_published: bool,
 }
 
-impl Session {
-    fn start(wanted: Wanted) -> Result<Session, CsError> {
+impl Shell {
+    fn start(wanted: Wanted) -> Result<Shell, CsError> {
         let mut engine = Votequorum::connect()?;
-        let node = engine.info(NodeId(0))?.node.0;
-        patiently(|| engine.qdevice_register(NAME))?;
+        let node = engine.info(NodeId(0))?.node;
+        patiently(|| engine.qdevice_register(DEVICE_NAME))?;
         engine.track_start(0, TRACK_CURRENT | TRACK_CHANGES)?;
         let tls = if wanted.credentials.tls.is_some() { Tls::Required } else { Tls::Off };
         let mut cmap = Cmap::connect()?;
         let memory = cmap.get_str(MEMORY_KEY)?.and_then(|it| serde_json::from_str(&it).ok());
-        let settings = Settings { node, tls, ..wanted.device.client.clone() };
-        let mut session = Session {
-            client: Client::resume(settings, memory.unwrap_or_default()),
-            wanted,
+        Ok(Shell {
+            session: Session::new(now(), wanted, node, tls, memory.unwrap_or_default()),
             engine,
             cmap,
             node,
-            membership: None,
-            has_vote: false,
             revision: Watcher::start(),
             stream: None,
             connecting: None,
             testing: None,
             trouble: None,
             is_published: false,
-        };
-        session.report_nodes()?;
-        Ok(session)
-    }
-
-    fn report_nodes(&mut self) -> Result<(), CsError> {
-        let (nodes, version) = &self.wanted.nodes;
-        self.handle(Input::Configuration(nodes.keys().copied().collect(), *version))
-    }
-
-    fn is_replaced_by(&mut self, duty: &Duty) -> Result<bool, CsError> {
-        if let Duty::Vote(next) = duty
-            && next.nodes != self.wanted.nodes
-        {
-            self.wanted.nodes = next.nodes.clone();
-            self.report_nodes()?;
-        }
-        let members = self.membership.as_ref().map_or(0, |it| it.1.len());
-        let has_device = || self.cmap.get_str("quorum.device.model") != Ok(None);
-        Ok(duty.ends(&self.wanted, members, has_device))
+        })
     }
 
     fn status(&self) -> Status {
+        let (session, wanted) = (&self.session, self.session.wanted());
         Status {
-            device: self.wanted.device.clone(),
-            node: self.node,
-            configured: self.wanted.nodes.0.keys().copied().collect(),
-            membership: self.membership.clone(),
-            has_tls: self.wanted.credentials.tls.is_some(),
-            is_connected: self.client.is_connected(),
-            has_vote: self.has_vote,
+            device: wanted.device.clone(),
+            node: self.node.0,
+            configured: wanted.nodes.keys().copied().collect(),
+            membership: session.membership().cloned(),
+            has_tls: wanted.credentials.tls.is_some(),
+            is_connected: session.is_connected(),
+            has_vote: session.has_vote(),
             trouble: self.trouble.clone(),
         }
     }
 
     fn step(&mut self, control: &Control) -> Result<(), CsError> {
         while let Some(event) = self.engine.dispatch()? {
-            match event {
-                Event::NodeList { ring, nodes, .. } => {
-                    let ring = Ring { node: ring.node.0, seq: ring.seq };
-                    let members = Vec::from_iter(nodes.iter().map(|id| id.0));
-                    self.membership = Some((ring, members.clone()));
-                    self.handle(Input::Membership(ring, members))?;
-                }
-                Event::Quorum { quorate, nodes, .. } => {
-                    // The id 0 is the device itself.
-                    let nodes = nodes.into_iter().filter(|(id, _)| id.0 != 0);
-                    let node = |(id, state): (NodeId, u32)| Node {
-                        id: id.0,
-                        state: state.try_into().ok(),
-                    };
-                    self.handle(Input::Quorum(quorate, nodes.map(node).collect()))?;
-                }
-                Event::ExpectedVotes { .. } => {}
-            }
+            self.handle(Input::Engine(event))?;
         }
         self.collect_results()?;
         if let Some(Err(error)) = self.stream.as_mut().map(Stream::transfer) {
@@ -356,15 +255,16 @@ impl Session {
         while let Some(message) = self.stream.as_mut().and_then(Stream::next_message) {
             self.handle(Input::Message(message.map(Box::new)))?;
         }
-        self.client.handle_timeout(now());
+        self.session.handle_timeout(now());
         self.perform()?;
         if !self.is_published {
             self.publish(self.trouble.clone());
         }
-        let is_busy = self.connecting.is_some() || self.testing.is_some();
+        let is_busy =
+            self.connecting.is_some() || self.testing.is_some() || self.revision.is_renewing();
         let interval = if is_busy { BUSY_INTERVAL } else { IDLE_INTERVAL };
         let limit =
-            self.client.next_deadline().map_or(interval, |at| at.since(now()).min(interval));
+            self.session.next_deadline().map_or(interval, |at| at.since(now()).min(interval));
         let mut fds = vec![PollFd::from_borrowed_fd(self.engine.fd(), PollFlags::IN)];
         fds.extend(self.stream.as_ref().map(Stream::poll_fd));
         fds.extend(control.poll_fd());
@@ -380,107 +280,84 @@ impl Session {
                 input.map_or_else(|it| Input::Closed(it.to_string()), |()| Input::Connected),
             )?;
         }
-        while let Some(revision) = self.revision.poll() {
-            self.handle(Input::Revision(revision))?;
+        while let Some(input) = self.revision.poll() {
+            self.handle(input)?;
         }
-        let testing = self.testing.as_ref().filter(|_| !self.revision.is_renewing());
-        let Some((ring, until, result)) = testing else { return Ok(()) };
-        let result = match result.try_recv() {
-            Err(TryRecvError::Empty) if now() < *until => return Ok(()),
-            Ok(true) => Heuristics::Pass,
-            _ => Heuristics::Fail,
-        };
-        let input = Input::Tested(*ring, result);
-        self.testing = None;
-        self.handle(input)
+        match self.testing.as_ref().map(Receiver::try_recv) {
+            None | Some(Err(TryRecvError::Empty)) => Ok(()),
+            Some(result) => {
+                self.testing = None;
+                self.handle(Input::Tested(result == Ok(true)))
+            }
+        }
     }
 
     fn handle(&mut self, input: Input) -> Result<(), CsError> {
-        self.client.handle_input(now(), input);
+        self.session.handle_input(now(), input);
         self.perform()
     }
 
     fn perform(&mut self) -> Result<(), CsError> {
-        while let Some(output) = self.client.poll_output() {
-            let device = &self.wanted.device;
-            let sent = match (output, &mut self.stream) {
-                (Output::Send(message), Some(stream)) => stream.send(&message),
-                (Output::StartTls, Some(stream)) => match &self.wanted.credentials.tls {
-                    Some((witness, own)) => {
-                        tls::connect_as(own, *witness).and_then(|it| stream.start_tls(it))
+        while let Some(output) = self.session.poll_output() {
+            let Wanted { device, credentials, .. } = self.session.wanted();
+            let mut sent = Ok(());
+            match (output, &mut self.stream) {
+                (Output::Send(message), Some(stream)) => sent = stream.send(&message),
+                (Output::StartTls, Some(stream)) => {
+                    if let Some((witness, own)) = &credentials.tls {
+                        sent = tls::connect_as(own, *witness).and_then(|it| stream.start_tls(it));
                     }
-                    None => Ok(()),
-                },
-                (Output::Send(_) | Output::StartTls, None) => Ok(()),
-                (Output::Connect, _) => {
-                    let (host, port, limit) =
-                        (device.host.clone(), device.port, device.client.timeout);
-                    self.connecting = Some(spawn(move || Stream::connect(&host, port, limit / 2)));
-                    Ok(())
                 }
-                (Output::Close, _) => {
-                    (self.stream, self.connecting) = (None, None);
-                    Ok(())
+                (Output::Send(_) | Output::StartTls, None) => {}
+                (Output::Connect(limit), _) => {
+                    let (host, port) = (device.host.clone(), device.port);
+                    self.connecting = Some(spawn(move || Stream::connect(&host, port, limit)));
                 }
-                (Output::Test(ring, members), _) => {
-                    self.test(ring, &members);
-                    Ok(())
-                }
+                (Output::Close, _) => (self.stream, self.connecting) = (None, None),
+                (Output::Renew, _) => self.revision.renew(),
+                (Output::Test(test), _) => self.testing = Some(spawn(move || passes(&test))),
+                (Output::CancelTest, _) => self.testing = None,
                 (Output::Remember(memory), _) => {
-                    self.remember(&memory)?;
-                    Ok(())
+                    self.cmap
+                        .set(MEMORY_KEY, &Value::Str(serde_json::json!(memory).to_string()))?;
                 }
                 (Output::Share(shares), _) => {
-                    patiently(|| self.engine.qdevice_master_wins(NAME, shares))?;
-                    Ok(())
+                    patiently(|| self.engine.qdevice_master_wins(DEVICE_NAME, shares))?;
                 }
                 (Output::Poll(ring, vote), _) => {
-                    self.has_vote = vote;
-                    let ring = RingId { node: NodeId(ring.node), seq: ring.seq };
-                    match self.engine.qdevice_poll(NAME, vote, ring) {
+                    match self.engine.qdevice_poll(DEVICE_NAME, vote, ring) {
                         // The engine has a newer ring, and reports it next.
-                        Ok(()) | Err(CsError::MESSAGE_ERROR | CsError::TRY_AGAIN) => Ok(()),
+                        Ok(()) | Err(CsError::MESSAGE_ERROR | CsError::TRY_AGAIN) => {}
                         Err(error) => return Err(error),
                     }
                 }
                 (Output::Trouble(why), _) => {
-                    if self.trouble != why {
-                        let state = why.as_deref().unwrap_or("connected");
-                        eprintln!("witness {}: {state}", device.host);
-                        (self.trouble, self.is_published) = (why, false);
-                    }
-                    Ok(())
+                    eprintln!("witness {}: {}", device.host, why.as_deref().unwrap_or("connected"));
+                    (self.trouble, self.is_published) = (why, false);
                 }
-            };
+                (Output::Unregister, _) => {
+                    patiently(|| self.engine.qdevice_unregister(DEVICE_NAME))?;
+                    self.publish(None);
+                }
+            }
             if let Err(error) = sent {
                 self.stream = None;
-                self.client.handle_input(now(), Input::Closed(error.to_string()));
+                self.session.handle_input(now(), Input::Closed(error.to_string()));
             }
         }
         Ok(())
-    }
-
-    fn test(&mut self, ring: Ring, members: &[u32]) {
-        let (Device { client, commands, test_timeout, .. }, (all, _)) =
-            (self.wanted.device.clone(), &self.wanted.nodes);
-        let names: Vec<String> = members.iter().filter_map(|id| all.get(id).cloned()).collect();
-        let is_whole = names.len() == all.len();
-        let result = spawn(move || match client.tests {
-            Tests::Commands(_) => heuristics::commands_pass(&commands, test_timeout),
-            Tests::None => true,
-            Tests::Services => is_whole || heuristics::runs_the_services(&names),
-        });
-        self.revision.renew();
-        self.testing = Some((ring, now() + test_timeout, result));
-    }
-
-    fn remember(&mut self, memory: &Memory) -> Result<(), CsError> {
-        self.cmap.set(MEMORY_KEY, &Value::Str(serde_json::json!(memory).to_string()))
     }
 
     /// Leaves the reason where `quorate status` finds it.
     fn publish(&mut self, trouble: Option<String>) {
         let value = Value::Str(trouble.unwrap_or_default());
         self.is_published = self.cmap.set(TROUBLE_KEY, &value).is_ok();
+    }
+}
+
+fn passes(test: &Test) -> bool {
+    match test {
+        Test::Commands(commands, limit) => heuristics::commands_pass(commands, *limit),
+        Test::Services(members) => heuristics::runs_the_services(members),
     }
 }
