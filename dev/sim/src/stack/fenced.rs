@@ -6,16 +6,16 @@ use std::time::Duration;
 
 use agents::exit_status::Ended;
 use base::Time;
-use cib::fencing::sbd_flaw::Flaw;
-use cib::fencing::watchdog::Sbd;
+use cib::fencing::sbd_flaw;
+use cib::fencing::watchdog::{Sbd, SbdTimeout};
 use pacemaker::cluster::cib_link::CibLink;
 use pacemaker::cluster::group::{Event as GroupEvent, Group};
 use pacemaker::cluster::message::Kind;
 use pacemaker::cluster::peers::Change;
 use pacemaker::fenced::config;
 use pacemaker::fenced::core::{Core, Input, Output};
-use pacemaker::fenced::sbd_check::has_active_resources;
-use pacemaker::fenced::watchdog::{Settings, Watchdog};
+use pacemaker::fenced::sbd_check::{self, Check, Facts};
+use pacemaker::fenced::watchdog::Settings;
 use pacemaker_client::cib::calls::{Calls, read_event};
 use pacemaker_client::fenced::options;
 use rand::RngExt;
@@ -35,6 +35,22 @@ pub(crate) struct FencedSide {
     pid: u32,
     cib: CibLink<Calls>,
     last_request: u64,
+    /// `None` without sbd.
+    sbd_check: Option<Check>,
+    inspects_sbd: bool,
+    /// What its messages have shown: the pending operations, and those with a result.
+    attempts: Vec<Attempt>,
+    results: Vec<(Attempt, Time, bool)>,
+    /// When a fencer last joined or left its group.
+    group_changed: Time,
+}
+
+/// An operation that a fencer coordinates, from its query to its result.
+#[derive(Clone)]
+pub(crate) struct Attempt {
+    id: String,
+    pub(crate) target: usize,
+    pub(crate) asked: Time,
 }
 
 /// A fence agent's result, queued for the fencer that started it.
@@ -66,7 +82,23 @@ fn fenced_host(message: &Element) -> Option<usize> {
 
 impl FencedSide {
     pub(crate) fn next_deadline(&self) -> Option<Time> {
-        self.core.next_deadline().into_iter().chain(self.group.next_deadline()).min()
+        let check = self.sbd_check.as_ref().and_then(Check::next_deadline);
+        [self.core.next_deadline(), self.group.next_deadline(), check].into_iter().flatten().min()
+    }
+
+    fn note_attempt(&mut self, now: Time, hosts: usize, message: &Element) {
+        if let Some(result) = message.at(&["st_calldata", "st_notify_fence"]) {
+            let ended =
+                self.attempts.extract_if(.., |it| result.get("st_remote_op") == Some(&it.id));
+            self.results.extend(ended.map(|it| (it, now, fenced_host(message).is_some())));
+        } else if let (Some("st_query"), Some("reboot" | "off"), Some(id)) =
+            (message.get("st_op"), message.get("st_device_action"), message.get("st_remote_op"))
+            && message.name() == "stonith_command"
+            && let Some(target) = message.get("st_target").and_then(power::host_of)
+            && target < hosts
+        {
+            self.attempts.push(Attempt { id: id.to_owned(), target, asked: now });
+        }
     }
 }
 
@@ -75,17 +107,43 @@ impl Host {
         self.daemons.as_mut()?.fenced.as_mut()
     }
 
+    fn fenced_side(&self) -> Option<&FencedSide> {
+        self.daemons.as_ref()?.fenced.as_ref()
+    }
+
     /// Whether the fencer has a pending operation or agent job.
     pub(crate) fn is_fencing(&self) -> bool {
-        let side = self.daemons.as_ref().and_then(|daemons| daemons.fenced.as_ref());
-        side.is_some_and(|side| side.core.is_busy())
+        self.fenced_side().is_some_and(|side| side.core.is_busy())
+    }
+
+    pub(crate) fn fencing_attempts(&self) -> &[Attempt] {
+        self.fenced_side().map_or(&[], |side| &side.attempts)
+    }
+
+    /// The attempts that have ended, each with that time and whether it has succeeded.
+    pub(crate) fn take_fencing_results(&mut self) -> Vec<(Attempt, Time, bool)> {
+        self.fenced().map(|side| std::mem::take(&mut side.results)).unwrap_or_default()
+    }
+
+    pub(crate) fn fencers_changed(&self) -> Option<Time> {
+        self.fenced_side().map(|side| side.group_changed)
     }
 
     pub(crate) fn start_fenced(&mut self, env: &mut Env<'_>, group: Group, pid: u32) {
         let core = Core::new(&self.name, env.random.random()).with_incarnation(self.fresh_id());
         let core = self.sbd.clone().into_iter().fold(core, Core::with_sbd);
-        let side =
-            FencedSide { core, group, pid, cib: CibLink::new(None, CIB_RETRY), last_request: 0 };
+        let side = FencedSide {
+            core,
+            group,
+            pid,
+            cib: CibLink::new(None, CIB_RETRY),
+            last_request: 0,
+            sbd_check: matches!(self.sbd, Some(Sbd::Runs(_))).then(|| Check::new(&self.name)),
+            inspects_sbd: false,
+            attempts: Vec::new(),
+            results: Vec::new(),
+            group_changed: env.now,
+        };
         if let Some(daemons) = &mut self.daemons {
             daemons.fenced = Some(side);
         }
@@ -116,7 +174,9 @@ impl Host {
                     self.put(env, Port::FromFencer(client), Queued::Xml(message));
                 }
                 Output::Send { to, message } => {
+                    let hosts = self.hosts;
                     let Some(side) = self.fenced() else { return };
+                    side.note_attempt(env.now, hosts, &message);
                     side.group.send_to(to.as_deref(), Kind::StonithNg, &message);
                 }
                 Output::Run { job, call, timeout, .. } => {
@@ -148,15 +208,79 @@ impl Host {
         let now = env.clocks();
         if let Some(side) = self.fenced() {
             side.core.handle_timeout(now);
+            side.sbd_check.iter_mut().for_each(|it| it.handle_timeout(now.mono));
         }
         self.drain_fenced(env);
+        self.drain_sbd_check(env);
+    }
+
+    // --- sbd ------------------------------------------------------------------------------------
+
+    /// Whether the fencer waits for [`Host::on_sbd_inspected`].
+    pub(crate) fn inspects_sbd(&self) -> bool {
+        self.fenced_side().is_some_and(|side| side.inspects_sbd)
+    }
+
+    pub(crate) fn on_sbd_inspected(&mut self, env: &mut Env<'_>, facts: Option<Facts>) {
+        self.fenced().into_iter().for_each(|side| side.inspects_sbd = false);
+        self.sbd_check_input(env.now, sbd_check::Input::Inspected(facts));
+        self.drain_sbd_check(env);
+    }
+
+    fn sbd_check(&mut self) -> Option<&mut Check> {
+        self.fenced()?.sbd_check.as_mut()
+    }
+
+    fn sbd_check_input(&mut self, now: Time, input: sbd_check::Input) {
+        if let Some(check) = self.sbd_check() {
+            check.handle_input(now, input);
+        }
+    }
+
+    fn drain_sbd_check(&mut self, env: &mut Env<'_>) {
+        while let Some(output) = self.sbd_check().and_then(Check::poll_output) {
+            match output {
+                sbd_check::Output::Inspect { .. } => {
+                    self.fenced().into_iter().for_each(|side| side.inspects_sbd = true);
+                }
+                sbd_check::Output::Checked(flaw) => self.fenced_input(env, Input::SbdChecked(flaw)),
+                sbd_check::Output::Publish(code) => {
+                    let mut update = Element::new("create_attrd_op")
+                        .with("t", "attrd")
+                        .with("task", "update")
+                        .with("attr_name", sbd_flaw::ATTRIBUTE);
+                    code.iter().for_each(|code| update.set("attr_value", code.as_str()));
+                    if self.update_attribute(env, &update) && code.is_none() {
+                        self.sbd_check_input(env.now, sbd_check::Input::Cleared);
+                    }
+                }
+            }
+        }
     }
 
     /// What the fencer does before it shuts down.
     pub(crate) fn announce_active_resources(&mut self, env: &mut Env<'_>) {
-        let is_active = |cib: &Element| has_active_resources(&Arc::new(cib.clone()), &self.name);
-        if matches!(self.sbd, Some(Sbd::Runs(_))) && self.document().is_none_or(is_active) {
-            self.fenced_input(env, Input::SbdChecked(Some(Flaw::LeftActive)));
+        if self.sbd_check().is_some() {
+            let cib = self.document().cloned().map(Arc::new);
+            if let Some(flaw) = sbd_check::flaw_at_shutdown(cib.as_ref(), &self.name) {
+                self.fenced_input(env, Input::SbdChecked(Some(flaw)));
+            }
+        }
+    }
+
+    fn fenced_reads_watchdog(&mut self, env: &mut Env<'_>, settings: Settings, sbd: &Sbd) {
+        let (timeout, runs) = match sbd {
+            Sbd::Runs(timeout) => (timeout, true),
+            Sbd::Absent => (&SbdTimeout::Unset, false),
+        };
+        match settings.validate(&self.name, timeout, runs) {
+            Ok(watchdog) => {
+                let wait = watchdog.wait_for(&self.name);
+                self.sbd_check_input(env.now, sbd_check::Input::Configured(wait));
+                self.fenced_input(env, Input::Watchdog(watchdog));
+            }
+            // No simulated command may lead to such a configuration.
+            Err(error) => self.errors.push(format!("{}: fenced exits: {error}", self.name)),
         }
     }
 
@@ -216,6 +340,9 @@ impl Host {
     pub(crate) fn fenced_on_group(&mut self, env: &mut Env<'_>, engine_event: EngineEvent) {
         let now = env.now;
         let Some(side) = self.fenced() else { return };
+        if matches!(engine_event, EngineEvent::Group { .. }) {
+            side.group_changed = now;
+        }
         let mut has_changed = false;
         for event in super::apply_to_group(&mut side.group, now, engine_event) {
             match event {
@@ -293,10 +420,9 @@ impl Host {
         let clock =
             scheduler::Input { now: env.clocks().unix_seconds, ..scheduler::Input::default() };
         let cib = Arc::new(cib);
-        if let Some(Sbd::Runs(sbd)) = &self.sbd {
+        if let Some(sbd) = self.sbd.clone() {
             let settings = Settings::read(&cib, &scheduler::rules::options(&cib, clock));
-            let wait = Duration::from_millis(sbd.wait_ms(settings.timeout_ms).unsigned_abs());
-            self.fenced_input(env, Input::Watchdog(Watchdog::new(wait, settings.nodes)));
+            self.fenced_reads_watchdog(env, settings, &sbd);
         }
         let config = config::read(&cib, &self.name, clock);
         self.fenced_input(env, Input::Configured(config));

@@ -8,6 +8,8 @@
 use std::time::Duration;
 
 use base::Time;
+use pacemaker::fenced::sbd_check::Facts;
+use pacemaker_client::sbd::running::{Device, Start};
 
 pub(super) const LATE_MAX_MS: u32 = 4300;
 
@@ -21,7 +23,18 @@ pub(super) enum Sight {
     Paused,
 }
 
+/// A wrong setting, with which sbd does not reset a node that has lost quorum in time.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[cfg_attr(not(test), expect(dead_code, reason = "only scripted runs have defects"))]
+pub(super) enum Defect {
+    NoDevice,
+    /// The device has ten times the timeout.
+    SlowDevice,
+    IgnoresPacemaker,
+}
+
 pub(super) struct Sbd {
+    pub defect: Option<Defect>,
     timeout: Duration,
     late: Duration,
     has_disk: bool,
@@ -34,6 +47,7 @@ pub(super) struct Sbd {
 impl Sbd {
     pub fn new(now: Time, timeout: Duration, late: Duration, has_disk: bool) -> Sbd {
         Sbd {
+            defect: None,
             timeout,
             late,
             has_disk,
@@ -44,18 +58,45 @@ impl Sbd {
         }
     }
 
+    /// Whether it has seen Pacemaker with quorum, and no clean shutdown since.
+    pub fn is_armed(&self) -> bool {
+        self.was_healthy
+    }
+
+    fn device_timeout(&self) -> Option<Duration> {
+        match self.defect {
+            Some(Defect::NoDevice) => None,
+            Some(Defect::SlowDevice) => Some(self.timeout * 10),
+            Some(Defect::IgnoresPacemaker) | None => Some(self.timeout),
+        }
+    }
+
+    /// What an inspection of the process finds.
+    pub fn facts(&self, node: &str) -> Facts {
+        let watches_pacemaker = self.defect != Some(Defect::IgnoresPacemaker);
+        let device =
+            |it: Duration| Device { timeout_s: Some(it.as_secs() as u32), stays_armed: false };
+        Facts {
+            start: Some(Start { node: node.into(), watches_pacemaker }),
+            device: Ok(self.device_timeout().map(device)),
+            reads_cib: Some(true),
+        }
+    }
+
     pub fn resets(&mut self, now: Time, sight: Sight) -> bool {
         if sight != Sight::Paused {
             self.ran_at = now;
             self.was_healthy =
                 sight == Sight::Healthy || self.was_healthy && sight == Sight::Unhealthy;
-            if self.has_disk || !self.was_healthy || sight == Sight::Healthy {
+            let is_content = self.has_disk || self.defect == Some(Defect::IgnoresPacemaker);
+            if is_content || !self.was_healthy || sight == Sight::Healthy {
                 self.content_at = now;
             }
         }
-        (self.has_request && sight != Sight::Paused)
-            || now.since(self.ran_at) >= self.timeout
-            || now.since(self.content_at) >= self.timeout + self.late
+        let expires = |timeout| {
+            now.since(self.ran_at) >= timeout || now.since(self.content_at) >= timeout + self.late
+        };
+        (self.has_request && sight != Sight::Paused) || self.device_timeout().is_some_and(expires)
     }
 }
 

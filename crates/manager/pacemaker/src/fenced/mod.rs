@@ -8,7 +8,7 @@
 //! [`core`] is the state machine and [`shell`] the daemon. [`config`] reads devices and levels from
 //! the CIB, [`registry`] stores them, and [`wire`] builds messages. [`incarnations`] detects
 //! restarted peers, and [`names`] resolves node ids. [`watchdog`] implements fencing without a device.
-//! `sbd_watch` checks that this node's sbd would carry it out.
+//! [`sbd_check`] checks that this node's sbd would carry it out.
 //!
 //! Source: `spec/pacemaker-ipc.md` §9, `spec/pacemaker-cluster.md` §15, `spec/agents.md` §5.
 

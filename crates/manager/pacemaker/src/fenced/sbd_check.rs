@@ -1,14 +1,109 @@
-//! Decides whether this node's sbd would reset it. No I/O.
+//! Decides whether this node's sbd would reset it, and when to check that. No I/O.
 
+use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
+use base::Time;
 use cib::fencing::sbd_flaw::Flaw;
 use pacemaker_client::sbd::running::{Device, Start};
 use xml::Element;
 
+/// The time between two checks while the configuration is unchanged, after the pause.
+const INTERVAL: Duration = Duration::from_secs(10);
+/// The least time between two checks.
+const PAUSE: Duration = Duration::from_secs(1);
+
+pub enum Input {
+    /// The CIB has changed. The other nodes wait so long for this node's watchdog, if they rely on it.
+    Configured(Option<Duration>),
+    /// Answers [`Output::Inspect`]. `None` if sbd does not run.
+    Inspected(Option<Facts>),
+    /// The attribute manager has deleted the attribute.
+    Cleared,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Output {
+    /// Inspect the running sbd. With `tries_cib`, also try the latest CIB on its libraries.
+    Inspect { tries_cib: bool },
+    /// The result for the fencer.
+    Checked(Option<Flaw>),
+    /// Set the node's attribute to this code, or delete it.
+    Publish(Option<String>),
+}
+
+/// Checks sbd after each change of the configuration, and at intervals.
+pub struct Check {
+    node: String,
+    wait: Option<Duration>,
+    /// `None` before the first configuration, and during an inspection.
+    next: Option<Time>,
+    paused_until: Time,
+    /// A CIB that fails is tried again, because an update of the schema files can fix that.
+    has_read_cib: bool,
+    is_cleared: bool,
+    outputs: VecDeque<Output>,
+}
+
+impl Check {
+    pub fn new(node: &str) -> Check {
+        Check {
+            node: node.to_owned(),
+            wait: None,
+            next: None,
+            paused_until: Time::ZERO,
+            has_read_cib: false,
+            is_cleared: false,
+            outputs: VecDeque::new(),
+        }
+    }
+
+    pub fn poll_output(&mut self) -> Option<Output> {
+        self.outputs.pop_front()
+    }
+
+    pub fn next_deadline(&self) -> Option<Time> {
+        self.next
+    }
+
+    pub fn handle_timeout(&mut self, now: Time) {
+        if self.next.take_if(|at| *at <= now).is_some() {
+            self.outputs.push_back(Output::Inspect { tries_cib: !self.has_read_cib });
+        }
+    }
+
+    /// An inspection must be answered before the next configuration.
+    pub fn handle_input(&mut self, now: Time, input: Input) {
+        match input {
+            Input::Configured(wait) => {
+                (self.wait, self.has_read_cib) = (wait, false);
+                self.next = Some(now.max(self.paused_until));
+            }
+            Input::Inspected(facts) => self.on_inspected(now, facts),
+            Input::Cleared => self.is_cleared = true,
+        }
+    }
+
+    fn on_inspected(&mut self, now: Time, facts: Option<Facts>) {
+        let flaw = facts.map_or(Some(Flaw::NoDevice), |facts| {
+            let reads_cib = if self.has_read_cib { Some(true) } else { facts.reads_cib };
+            self.has_read_cib = reads_cib == Some(true);
+            Facts { reads_cib, ..facts }.flaw(&self.node, self.wait)
+        });
+        let code = flaw.as_ref().map(Flaw::code);
+        self.outputs.push_back(Output::Checked(flaw));
+        // A flaw is repeated, because a node loses its attributes when it rejoins.
+        self.is_cleared &= code.is_none();
+        if !self.is_cleared {
+            self.outputs.push_back(Output::Publish(code));
+        }
+        (self.paused_until, self.next) = (now + PAUSE, Some(now + PAUSE + INTERVAL));
+    }
+}
+
 /// What is known about the running sbd. `None` and `Err` mean that a check could not be made.
-pub(super) struct Facts {
+pub struct Facts {
     pub start: Option<Start>,
     pub device: std::io::Result<Option<Device>>,
     pub reads_cib: Option<bool>,
@@ -16,7 +111,7 @@ pub(super) struct Facts {
 
 impl Facts {
     /// `wait` is how long the other nodes wait for this node's watchdog, if they rely on it.
-    pub(super) fn flaw(&self, node: &str, wait: Option<Duration>) -> Option<Flaw> {
+    fn flaw(&self, node: &str, wait: Option<Duration>) -> Option<Flaw> {
         if let Some(start) = self.start.as_ref().filter(|it| !it.node.eq_ignore_ascii_case(node)) {
             return Some(Flaw::WrongName(start.node.clone()));
         }
@@ -40,8 +135,14 @@ impl Facts {
     }
 }
 
+/// What the fencer of `node` announces before it shuts down, because sbd does not reset a node
+/// after a clean shutdown. `cib` is `None` if it cannot be read.
+pub fn flaw_at_shutdown(cib: Option<&Arc<Element>>, node: &str) -> Option<Flaw> {
+    cib.is_none_or(|cib| has_active_resources(cib, node)).then_some(Flaw::LeftActive)
+}
+
 /// Whether anything but fence devices is active on `node`.
-pub fn has_active_resources(cib: &Arc<Element>, node: &str) -> bool {
+fn has_active_resources(cib: &Arc<Element>, node: &str) -> bool {
     let state = scheduler::status(cib, scheduler::Input::default());
     let mut running = state.node_by_name(node).into_iter().flat_map(|it| &state.nodes[it].running);
     running.any(|rsc| state.agent(*rsc).0 != "stonith")
@@ -75,6 +176,47 @@ mod tests {
     }
 
     #[test]
+    fn the_check_repeats_and_publishes_what_the_node_may_have_lost() {
+        let mut check = Check::new("a");
+        assert_eq!(check.next_deadline(), None);
+        // Each row has whether a new CIB comes first, the check's second, whether it tries the CIB,
+        // whether sbd reads that, and the attribute that is published.
+        let mut now = Time::ZERO;
+        for (is_new, second, tries_cib, reads, published) in [
+            (true, 0, true, true, Some(None)),
+            (false, 11, false, false, None),
+            (true, 12, true, false, Some(Some("cib"))),
+            (false, 23, true, false, Some(Some("cib"))),
+            (false, 34, true, true, Some(None)),
+        ] {
+            if is_new {
+                check.handle_input(now, Input::Configured(None));
+            }
+            now = Time::from_millis(second * 1000);
+            assert_eq!(check.next_deadline(), Some(now));
+            check.handle_timeout(now);
+            assert_eq!(check.poll_output(), Some(Output::Inspect { tries_cib }));
+            let facts = Facts {
+                start: Some(Start { node: "a".into(), watches_pacemaker: true }),
+                device: Ok(Some(Device { timeout_s: Some(5), stays_armed: false })),
+                reads_cib: tries_cib.then_some(reads),
+            };
+            check.handle_input(now, Input::Inspected(Some(facts)));
+            assert_eq!(
+                check.poll_output(),
+                Some(Output::Checked(published.flatten().map(Flaw::parse)))
+            );
+            assert_eq!(
+                check.poll_output(),
+                published.map(|it| Output::Publish(it.map(Into::into)))
+            );
+            if published == Some(None) {
+                check.handle_input(now, Input::Cleared);
+            }
+        }
+    }
+
+    #[test]
     fn resources_stay_active_after_the_controller_has_left() {
         for (class, action, is_active) in
             [("lsb", "start", true), ("lsb", "stop", false), ("stonith", "start", false)]
@@ -91,7 +233,8 @@ mod tests {
                  </status></cib>"
             );
             let cib = Arc::new(xml::parse(&text).unwrap());
-            assert_eq!(has_active_resources(&cib, "a"), is_active, "{class} {action}");
+            assert_eq!(flaw_at_shutdown(Some(&cib), "a").is_some(), is_active, "{class} {action}");
         }
+        assert_eq!(flaw_at_shutdown(None, "a"), Some(Flaw::LeftActive));
     }
 }

@@ -1,5 +1,5 @@
-//! The thread that checks this node's sbd, and publishes the result as a node attribute. It waits
-//! for other programs, which the fencer's loop must not do.
+//! The thread that performs the I/O of [`Check`]. It waits for other programs, which the fencer's
+//! loop must not do.
 
 use std::io;
 use std::os::unix::net::UnixDatagram;
@@ -10,15 +10,11 @@ use std::time::Duration;
 use cib::fencing::sbd_flaw::{ATTRIBUTE, Flaw};
 use pacemaker_client::attrd::{Attrd, Update, Which};
 use pacemaker_client::sbd::running::{self, Device, Start};
+use qb::mainloop::now;
 use xml::Element;
 
-use super::sbd_check::Facts;
+use super::sbd_check::{Check, Facts, Input, Output};
 use super::sbd_library::{self, Answer};
-
-/// The time between two checks while the configuration is unchanged.
-const INTERVAL: Duration = Duration::from_secs(10);
-/// The least time between two checks.
-const PAUSE: Duration = Duration::from_secs(1);
 
 pub(super) struct Configuration {
     pub cib: Arc<Element>,
@@ -55,29 +51,46 @@ impl SbdWatch {
 }
 
 fn watch(node: &str, changes: &Receiver<Configuration>, results: &UnixDatagram) {
-    let Ok(mut current) = changes.recv() else { return };
-    let (mut trial, mut is_cleared) = (Trial::default(), false);
+    let (mut check, mut trial) = (Check::new(node), None);
     loop {
-        let flaw = pacemaker_client::sbd::pid().map_or(Some(Flaw::NoDevice), |pid| {
-            let (start, device) = (Start::of(pid), Device::of(pid));
-            Facts { start, device, reads_cib: trial.reads(pid, &current.cib) }
-                .flaw(node, current.wait)
-        });
-        let code = flaw.as_ref().map(Flaw::code);
-        if results.send(code.as_deref().unwrap_or_default().as_bytes()).is_err() {
-            return;
-        }
-        // A flaw is repeated, because a node loses its attributes when it rejoins.
-        if code.is_some() || !is_cleared {
-            is_cleared = publish(code.as_deref()) && code.is_none();
-        }
-        std::thread::sleep(PAUSE);
-        match changes.recv_timeout(INTERVAL) {
-            Ok(next) => {
-                (current, trial) = (changes.try_iter().last().unwrap_or(next), Trial::default())
+        let change = match check.next_deadline() {
+            Some(at) => changes.recv_timeout(at.since(now())),
+            None => changes.recv().map_err(RecvTimeoutError::from),
+        };
+        match change.map(|next| changes.try_iter().last().unwrap_or(next)) {
+            Ok(Configuration { cib, wait }) => {
+                trial = Some(Trial { cib, is_logged: false });
+                check.handle_input(now(), Input::Configured(wait));
             }
             Err(RecvTimeoutError::Timeout) => {}
             Err(RecvTimeoutError::Disconnected) => return,
+        }
+        check.handle_timeout(now());
+        while let Some(output) = check.poll_output() {
+            match output {
+                Output::Inspect { tries_cib } => {
+                    let facts = pacemaker_client::sbd::pid().map(|pid| Facts {
+                        start: Start::of(pid),
+                        device: Device::of(pid),
+                        reads_cib: trial
+                            .as_mut()
+                            .filter(|_| tries_cib)
+                            .and_then(|it| it.reads(pid)),
+                    });
+                    check.handle_input(now(), Input::Inspected(facts));
+                }
+                Output::Checked(flaw) => {
+                    let code = flaw.as_ref().map(Flaw::code).unwrap_or_default();
+                    if results.send(code.as_bytes()).is_err() {
+                        return;
+                    }
+                }
+                Output::Publish(code) => {
+                    if publish(code.as_deref()) && code.is_none() {
+                        check.handle_input(now(), Input::Cleared);
+                    }
+                }
+            }
         }
     }
 }
@@ -88,26 +101,18 @@ fn publish(value: Option<&str>) -> bool {
     attrd.and_then(|mut it| it.update(Which::Name(ATTRIBUTE), &update)).is_ok()
 }
 
-/// Tries one configuration on sbd's libraries until they read it. An update of the schema files can
-/// bring that about.
-#[derive(Default)]
+/// Tries one configuration on sbd's libraries, and logs its first failure.
 struct Trial {
-    has_passed: bool,
+    cib: Arc<Element>,
     is_logged: bool,
 }
 
 impl Trial {
-    fn reads(&mut self, pid: u32, cib: &Element) -> Option<bool> {
-        if self.has_passed {
-            return Some(true);
-        }
-        let (result, text) = match sbd_library::ask(&running::library(pid)?, cib) {
-            Ok(Answer::Reads) => {
-                self.has_passed = true;
-                return Some(true);
-            }
+    fn reads(&mut self, pid: u32) -> Option<bool> {
+        let (result, text) = match sbd_library::ask(&running::library(pid)?, &self.cib) {
+            Ok(Answer::Reads) => return Some(true),
             Ok(Answer::Rejects(why)) => {
-                let schema = cib.get("validate-with").unwrap_or_default();
+                let schema = self.cib.get("validate-with").unwrap_or_default();
                 (Some(false), format!("sbd's libraries reject the CIB with schema {schema}. {why}"))
             }
             Err(error) => (None, format!("Cannot try the CIB on sbd's libraries: {error}")),

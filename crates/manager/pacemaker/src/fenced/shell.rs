@@ -15,7 +15,6 @@ use agents::fence::{Capabilities, FenceCall};
 use agents::process::Process;
 use base::log::Priority;
 use base::{CrmExit, Time};
-use cib::fencing::sbd_flaw::Flaw;
 use pacemaker_client::cib::Live;
 use qb::access::IpcService;
 use qb::mainloop::{Interest, Loop, Signals, Token};
@@ -23,7 +22,7 @@ use xml::Element;
 
 use super::core::{Core, Input, Output};
 use super::sbd_watch::{Configuration, SbdWatch};
-use super::watchdog::{Settings, Watchdog};
+use super::watchdog::Settings;
 use super::{config, sbd_check, sbd_library};
 use crate::cluster::cib_link::CibLink;
 use crate::cluster::group::{Event as GroupEvent, Group};
@@ -521,10 +520,8 @@ impl Shell {
             return;
         }
         let cib = Live::connect("cib_ro", "stonith-ng").ok().and_then(|mut it| it.document().ok());
-        if cib.is_some_and(|cib| !sbd_check::has_active_resources(&cib, &self.own)) {
-            return;
-        }
-        self.input(Input::SbdChecked(Some(Flaw::LeftActive)));
+        let Some(flaw) = sbd_check::flaw_at_shutdown(cib.as_ref(), &self.own) else { return };
+        self.input(Input::SbdChecked(Some(flaw)));
         let Some((wire, group)) = &mut self.cluster else { return };
         let until = qb::mainloop::now() + FAREWELL_TIMEOUT;
         while let Some(at) = group.next_deadline().filter(|at| *at < until && !wire.is_lost()) {
@@ -556,20 +553,14 @@ impl Shell {
         for text in &settings.ignored {
             base::error!("{text}");
         }
-        let (configured, nodes) = (settings.timeout_ms, settings.nodes);
         let (sbd, runs) = (sbd::SbdTimeout::of_environment(), sbd::sbd_pid().is_some());
-        let timeout = |ms: i64| Duration::from_millis(u64::try_from(ms).unwrap_or(0));
         let own = &self.own;
-        let watchdog = match sbd::effective_timeout_ms(configured, &sbd, runs) {
-            Ok(ms) => Watchdog::new(timeout(ms), nodes),
+        let watchdog = match settings.validate(own, &sbd, runs) {
+            Ok(watchdog) => watchdog,
             Err(error) => {
-                // A negative timeout applies even if it gives this node no time to wait.
-                if Watchdog::new(Duration::MAX, nodes.clone()).guards(own) {
-                    base::log!(Priority::Emerg, "Shutting down: {error}");
-                    self.exit = Some(CrmExit::Fatal);
-                    return;
-                }
-                Watchdog::new(timeout(sbd.wait_ms(configured)), nodes)
+                base::log!(Priority::Emerg, "Shutting down: {error}");
+                self.exit = Some(CrmExit::Fatal);
+                return;
             }
         };
         if let Some(watch) = &self.sbd_watch {

@@ -27,6 +27,7 @@ use super::device::Device;
 use super::operation::{Operation, State};
 use super::plan::StepState;
 use super::wire;
+use crate::watchdog::{SbdTimeout, Unreliable, effective_timeout_ms};
 
 /// What the fencer's own device can do.
 const ABILITIES: Capabilities = Capabilities {
@@ -90,6 +91,20 @@ impl Settings {
         }
         settings
     }
+
+    /// The settings in effect on the node `own`, whose sbd has the timeout `sbd`. After an error the
+    /// fencer must exit, because its peers would rely on a reset that never happens.
+    pub fn validate(self, own: &str, sbd: &SbdTimeout, runs: bool) -> Result<Watchdog, Unreliable> {
+        let ms = match effective_timeout_ms(self.timeout_ms, sbd, runs) {
+            Ok(ms) => ms,
+            // A negative timeout applies even if it gives this node no time to wait.
+            Err(error) if Watchdog::new(Duration::MAX, self.nodes.clone()).guards(own) => {
+                return Err(error);
+            }
+            Err(_) => sbd.wait_ms(self.timeout_ms),
+        };
+        Ok(Watchdog::new(Duration::from_millis(u64::try_from(ms).unwrap_or(0)), self.nodes))
+    }
 }
 
 /// The nodes in a resource's `pcmk_host_list` and `pcmk_host_map`; `None` if it has neither.
@@ -117,7 +132,7 @@ impl Watchdog {
     }
 
     /// How long the fencers wait for a node's watchdog, if they rely on it.
-    pub(super) fn wait_for(&self, node: &str) -> Option<Duration> {
+    pub fn wait_for(&self, node: &str) -> Option<Duration> {
         self.guards(node).then_some(self.timeout)
     }
 
@@ -313,6 +328,23 @@ mod tests {
                         id='i'><nvpair id='n' name='pcmk_host_list' value='c'/></instance_attributes>\
                         </template><primitive id='watchdog' template='T'/>";
         assert_eq!(read("", template).nodes, Some(["c".to_owned()].into()));
+    }
+
+    #[test]
+    fn only_a_node_that_takes_part_needs_an_sbd_that_meets_the_timeout() {
+        for (own, timeout_ms, runs, wait_s) in [
+            ("a", 10_000, true, Some(10)),
+            ("a", -1, true, Some(10)),
+            ("a", 0, false, Some(0)),
+            ("a", 4000, true, None),
+            ("a", -1, false, None),
+            ("b", 4000, false, Some(4)),
+        ] {
+            let nodes = Some(["a".to_owned()].into());
+            let settings = Settings { timeout_ms, nodes, ignored: Vec::new() };
+            let watchdog = settings.validate(own, &SbdTimeout::Ms(5000), runs);
+            assert_eq!(watchdog.ok().map(|it| it.timeout.as_secs()), wait_s, "{own} {timeout_ms}");
+        }
     }
 
     #[test]
