@@ -22,7 +22,7 @@ mod controld;
 pub(crate) mod document;
 pub(crate) mod engine;
 mod execd;
-mod fenced;
+pub(crate) mod fenced;
 pub(crate) mod host;
 mod invariants;
 pub(crate) mod power;

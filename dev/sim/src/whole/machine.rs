@@ -5,6 +5,7 @@ use std::collections::VecDeque;
 use base::Time;
 use cib::fencing::watchdog::{self, SbdTimeout};
 use corosync::engine::ConnId;
+use member::voter::Duty;
 use witness::client::Memory;
 use witness::conf::Device;
 
@@ -59,6 +60,9 @@ pub(super) struct Setup {
     /// Whether a job adds or removes the witness.
     pub has_mixed_votes: bool,
     pub device: Option<Device>,
+    pub duty: Duty<Vec<u8>>,
+    /// False while other nodes may lack the files that a job installs.
+    pub are_files_final: bool,
     /// `None` without sbd.
     pub watchdog_s: Option<u32>,
 }

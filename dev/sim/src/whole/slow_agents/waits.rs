@@ -84,7 +84,9 @@ impl Waits {
                 .iter()
                 .any(|it| it.controller().is_some_and(|it| it.state() == State::Idle));
         self.has_device_failed = self.has_device_failed && !is_whole
-            || active.iter().any(|it| matches!(it.fault, Fault::DevicesFail(..)));
+            || active
+                .iter()
+                .any(|it| matches!(it.fault, Fault::DevicesFail(_) | Fault::DevicesHang(_)));
     }
 
     /// Checks a ring in which this slow action runs.
