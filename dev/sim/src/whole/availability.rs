@@ -12,9 +12,9 @@ use super::commands::{Setting, TURN_TIMEOUT_S, is_unmanaged};
 use super::coverage::{Exception, Rare};
 use super::delays::{limit, recovery_time};
 use super::entitlement::Entitlement;
-use super::facts::{Claim, Facts, Nodes, claim, has_met_other, membership_time, names};
+use super::facts::{Claim, Facts, Nodes, claim, membership_time, names};
 use super::goals::{Goal, Need};
-use super::mix::{SERVICE, Votes, seconds};
+use super::mix::{SERVICE, seconds};
 use super::obstacles::{configuration, obstacles, places};
 use super::past::Past;
 use super::report::status;
@@ -31,7 +31,7 @@ const SMALLER_RINGS: Exception = Exception {
 };
 
 pub(super) struct Availability {
-    pub entitlement: Entitlement,
+    entitlement: Entitlement,
     goals: Vec<Goal>,
     /// Since when each goal has been missed although nothing prevents it.
     owed_since: BTreeMap<Goal, Time>,
@@ -74,12 +74,7 @@ impl Availability {
     }
 
     pub fn deserves_quorum(&self, cluster: &Cluster, nodes: &Nodes) -> bool {
-        let is_half = || {
-            cluster.mix.votes == Votes::TwoNode
-                && claim(cluster, nodes) == Claim::Perhaps
-                && nodes.iter().all(|at| has_met_other(cluster, *at))
-        };
-        self.entitlement.deserves_quorum(cluster, nodes) || is_half()
+        self.entitlement.deserves_quorum(cluster, nodes)
     }
 
     fn providers(&self, cluster: &Cluster, facts: &Facts) -> Providers {
@@ -100,7 +95,7 @@ impl Availability {
 
     /// The faults have been as they are since `from`.
     pub fn check(&mut self, cluster: &mut Cluster, facts: &Facts, past: &Past, from: Time) {
-        self.entitlement.follow_quorum(cluster, facts);
+        self.entitlement.on_round(cluster, facts);
         let (now, providers) = (cluster.now(), self.providers(cluster, facts));
         let (Providers::Partitions(sets) | Providers::AnyOf(sets)) = &providers;
         let awake: Nodes = cluster.all().filter(|at| cluster.machines[*at].is_awake()).collect();

@@ -35,7 +35,7 @@ pub(super) fn reaches_witness(cluster: &Cluster, at: usize) -> bool {
 }
 
 /// Whether a node's engine has been in a ring with another node since its start.
-pub(super) fn has_met_other(cluster: &Cluster, at: usize) -> bool {
+fn has_met_other(cluster: &Cluster, at: usize) -> bool {
     let mut seen = cluster.world.nodes[at].seen().iter();
     seen.any(|it| matches!(it, Seen::Config(ring) if ring.members.len() > 1))
 }

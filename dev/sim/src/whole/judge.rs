@@ -279,11 +279,9 @@ impl Judge {
                 }
                 Event::Acknowledged(client) => {
                     self.changes.on_acknowledged(cluster, at, client);
-                    self.availability.entitlement.on_change(cluster, at);
                 }
                 Event::SettingChanged => {
                     self.changes.on_setting(cluster, at);
-                    self.availability.entitlement.on_change(cluster, at);
                 }
                 Event::PacemakerStarted | Event::Booted => {
                     let nodes = match event {
@@ -371,7 +369,6 @@ impl Judge {
         };
         cluster.log(format_args!("{} is calm", names(&ring)));
         self.fencing.on_calm(&ring);
-        self.availability.entitlement.on_calm(cluster, &ring);
         self.past.on_calm(cluster, &ring, &self.goals);
         self.has_forked &= ring.len() < cluster.mix.nodes;
         self.calm = Some(ring);

@@ -6,6 +6,8 @@ use std::time::Duration;
 use base::Time;
 use witness::server::Id;
 
+use super::witness::ledger::Receipts;
+
 pub(super) enum Segment {
     Open,
     Data(Vec<u8>),
@@ -41,13 +43,20 @@ pub(super) struct Path {
     pub to_witness: Pipe,
     pub to_node: Pipe,
     pub is_cut: bool,
+    pub receipts: Receipts,
     last_id: Id,
 }
 
 impl Path {
     pub fn new(at: usize, latency: Duration) -> Path {
         let pipe = || Pipe { latency, segments: VecDeque::new() };
-        Path { to_witness: pipe(), to_node: pipe(), is_cut: false, last_id: at as Id }
+        Path {
+            to_witness: pipe(),
+            to_node: pipe(),
+            is_cut: false,
+            receipts: Receipts::default(),
+            last_id: at as Id,
+        }
     }
 
     pub fn open(&mut self, now: Time) -> Id {

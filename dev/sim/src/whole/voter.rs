@@ -1,27 +1,31 @@
-//! Runs the witness's client on a simulated node. It mirrors `setup::witness::voter`.
+//! Runs the witness's client on a simulated node, and simulates its I/O.
 
-use base::{NodeId, Time};
+use base::Time;
 use corosync::engine::{ConnId, ServiceId};
 use corosync_client::request::votequorum::QDEVICE_UNREGISTER;
-use corosync_client::votequorum::{self, Event};
-use corosync_client::{RingId, TRACK_CHANGES, TRACK_CURRENT};
+use corosync_client::{RingId, TRACK_CHANGES, TRACK_CURRENT, votequorum};
+use member::voter::{DEVICE_KEY, DEVICE_NAME, Duty, Input, Orders, Output, Session, Test};
 use rand::RngExt;
 use status::View;
-use witness::client::{Client, Input, Memory, Output, Settings};
-use witness::conf::Device;
+use witness::client::Memory;
 use witness::server::Id;
-use witness::wire::{Heuristics, Message, Node, Revision, Ring};
+use witness::wire::{Message, Revision, Tls};
 
 use super::mix::millis;
 use super::tcp::{Path, Segment};
+use crate::stack::engine::id_of;
 use crate::stack::host::{Env, Host};
 use crate::world::World;
 
-const NAME: &str = "Qdevice";
+/// The contents of the file.
+type Credentials = Vec<u8>;
 
 pub(super) struct Voter {
-    core: Client,
-    pub device: Device,
+    orders: Orders<Credentials>,
+    duty: Duty<Credentials>,
+    session: Session<Credentials>,
+    /// The session has ended, and the next one follows the duty.
+    has_ended: bool,
     has_leases: bool,
     has_mixed_votes: bool,
     memory: Memory,
@@ -32,43 +36,45 @@ pub(super) struct Voter {
     connection: Option<Id>,
     /// When the attempt to connect fails.
     connecting: Option<Time>,
-    /// When the running test ends, its ring and its members.
-    testing: Option<(Time, Ring, Vec<u32>)>,
+    /// When the CIB manager answers, and the names of the members if they are tested.
+    reading: Option<Time>,
+    testing: Option<Vec<String>>,
     /// The last vote that was logged.
-    logged: Option<(Ring, bool)>,
+    logged: Option<(RingId, bool)>,
     /// What the status would show.
     pub trouble: Option<String>,
 }
 
 impl Voter {
+    /// `None` unless the duty is to vote.
     pub fn start(
         world: &mut World,
-        host: &Host,
-        device: &Device,
+        at: usize,
+        duty: &Duty<Credentials>,
         memory: Memory,
         has_leases: bool,
     ) -> Option<Voter> {
-        let (now, request) = (world.now(), votequorum::register_request(NAME).ok()?);
-        let engine = world.with_services(host.at, |it| {
+        let (now, wanted) = (world.now(), duty.wanted()?.clone());
+        let request = votequorum::register_request(DEVICE_NAME).ok()?;
+        let engine = world.with_services(at, |it| {
             let conn = it.connect(now, ServiceId::Votequorum);
             it.request(now, conn, &request);
             conn
         })?;
-        let mut core = Client::resume(
-            Settings { node: host.at as u32 + 1, ..device.client.clone() },
-            memory.clone(),
-        );
-        core.handle_input(now, Input::Configuration((1..=host.hosts as u32).collect(), None));
-        let (device, registering) = (device.clone(), Some(now));
+        let mut orders = Orders::default();
+        orders.accepts(&Ok(duty.clone()), true);
         Some(Voter {
-            core,
-            device,
+            orders,
+            duty: duty.clone(),
+            session: Session::new(now, wanted, id_of(at), Tls::Off, memory.clone()),
+            has_ended: false,
             has_leases,
             has_mixed_votes: false,
             engine,
-            registering,
+            registering: Some(now),
             connection: None,
             connecting: None,
+            reading: None,
             testing: None,
             logged: None,
             trouble: None,
@@ -78,15 +84,11 @@ impl Voter {
     }
 
     pub fn has_vote(&self) -> bool {
-        self.logged.is_some_and(|it| it.1)
+        self.orders.has_vote(self.session.voting())
     }
 
-    pub fn unregister(&self, world: &mut World, at: usize) {
-        // The two requests differ only in their id.
-        let (now, mut request) =
-            (world.now(), votequorum::register_request(NAME).unwrap_or_default());
-        request.splice(..4, QDEVICE_UNREGISTER.to_ne_bytes());
-        world.with_services(at, |it| it.request(now, self.engine, &request));
+    pub fn lacks_vote(&self) -> bool {
+        self.orders.lacks_vote(self.session.voting())
     }
 
     /// The process ends, and the kernel closes its connections.
@@ -96,64 +98,76 @@ impl Voter {
         self.memory
     }
 
-    /// Returns whether it has changed.
-    pub fn read_revision(&mut self, now: Time, host: &Host) -> bool {
+    /// Call [`Voter::step`] afterwards.
+    pub fn follow_files(&mut self, duty: &Duty<Credentials>, is_final: bool) {
+        if *duty != self.duty && self.orders.accepts(&Ok(duty.clone()), is_final) {
+            self.duty = duty.clone();
+        }
+    }
+
+    /// Call [`Voter::step`] afterwards.
+    pub fn watch_revision(&mut self, now: Time, host: &Host, path: &mut Path) {
+        let before = self.revision;
+        if self.read_revision(host, path) != before {
+            self.session.handle_input(now, Input::Revision(self.revision));
+        }
+    }
+
+    fn read_revision(&mut self, host: &Host, path: &mut Path) -> Revision {
         let version =
             status::partition::configuration_version(host.document().unwrap_or(&host.disk));
-        let revision =
+        path.receipts.highest_version = path.receipts.highest_version.max(version);
+        self.revision =
             Revision { version, last_quorum: host.last_quorum.as_ref().map_or(0, |it| it.ring) };
-        let has_changed = std::mem::replace(&mut self.revision, revision) != revision;
-        if has_changed {
-            self.core.handle_input(now, Input::Revision(revision));
-        }
-        has_changed
+        self.revision
     }
 
     pub fn set_mixed_votes(&mut self, now: Time, are_mixed: bool) {
         if std::mem::replace(&mut self.has_mixed_votes, are_mixed) != are_mixed {
-            self.core.handle_input(now, Input::MixedVotes(are_mixed));
+            self.session.handle_input(now, Input::MixedVotes(are_mixed));
         }
+    }
+
+    /// `quorate cluster force-quorum` in a ring with these members.
+    #[cfg(test)]
+    pub fn force(&mut self, now: Time, members: &super::facts::Nodes, path: &mut Path) {
+        path.receipts.forced = Some(members.clone());
+        self.session
+            .handle_input(now, Input::Force(members.iter().map(|at| id_of(*at).0).collect()));
     }
 
     fn close(&mut self, now: Time, path: &mut Path) {
         self.connecting = None;
+        path.receipts.granted.take_if(|_| !self.has_leases);
         if let Some(id) = self.connection.take() {
             path.to_witness.push(now, id, Segment::Close);
         }
     }
 
     pub fn next_event(&self, path: &Path) -> Option<Time> {
-        let (segment, test) =
-            (path.to_node.next().filter(|_| !path.is_cut), self.testing.as_ref().map(|it| it.0));
-        [self.registering, self.connecting, segment, test, self.core.next_deadline()]
+        let segment = path.to_node.next().filter(|_| !path.is_cut);
+        [self.registering, self.connecting, segment, self.reading, self.session.next_deadline()]
             .into_iter()
             .flatten()
             .min()
+            .filter(|_| !self.has_ended)
     }
 
     /// Call [`Voter::step`] afterwards.
     pub fn on_engine_event(&mut self, now: Time, bytes: &[u8]) {
-        let input = match votequorum::parse(bytes).expect("the engine's events are valid") {
-            Event::NodeList { ring, nodes, .. } => Input::Membership(
-                Ring { node: ring.node.0, seq: ring.seq },
-                nodes.iter().map(|id| id.0).collect(),
-            ),
-            Event::Quorum { quorate, nodes, .. } => {
-                let nodes = nodes.into_iter().filter(|(id, _)| id.0 != 0);
-                Input::Quorum(
-                    quorate,
-                    nodes
-                        .map(|(id, state)| Node { id: id.0, state: state.try_into().ok() })
-                        .collect(),
-                )
-            }
-            Event::ExpectedVotes { .. } => return,
-        };
-        self.core.handle_input(now, input);
+        let event = votequorum::parse(bytes).expect("the engine's events are valid");
+        self.session.handle_input(now, Input::Engine(event));
+    }
+
+    pub fn has_ended(&self) -> bool {
+        self.has_ended
     }
 
     pub fn step(&mut self, env: &mut Env<'_>, world: &mut World, host: &Host, path: &mut Path) {
         let now = env.now;
+        if self.has_ended {
+            return;
+        }
         if self.registering.is_some() {
             world.with_services(host.at, |it| {
                 self.registering =
@@ -167,48 +181,82 @@ impl Voter {
                 }
             });
         }
-        if let Some((_, ring, members)) = self.testing.take_if(|it| it.0 <= now) {
-            let result =
-                if passes(env, host, &members) { Heuristics::Pass } else { Heuristics::Fail };
-            self.read_revision(now, host);
-            self.core.handle_input(now, Input::Tested(ring, result));
-        }
+        self.read_cib(env, host, path);
         if self.connecting.take_if(|at| *at <= now).is_some() {
-            self.core.handle_input(now, Input::Closed("timed out".into()));
+            self.session.handle_input(now, Input::Closed("timed out".into()));
         }
         self.perform(env, world, host, path);
         while !path.is_cut
             && let Some((id, segment)) = path.to_node.pop(now)
         {
-            match (segment, self.connection == Some(id)) {
-                (Segment::Open, true) => {
-                    self.connecting = None;
-                    self.core.handle_input(now, Input::Connected);
-                }
-                (Segment::Data(mut bytes), true) => {
-                    Message::take(&mut bytes).into_iter().for_each(|it| {
-                        self.core.handle_input(now, Input::Message(it.map(Box::new)))
-                    });
-                }
-                (Segment::Close, true) => {
-                    self.core.handle_input(now, Input::Closed("closed".into()))
-                }
-                (Segment::Close, false) => {}
-                (_, false) => path.to_witness.push(now, id, Segment::Close),
-            }
+            self.receive(now, id, segment, path);
             self.perform(env, world, host, path);
         }
-        self.core.handle_timeout(now);
+        self.session.handle_timeout(now);
+        // The shell waits for the registration before it does anything else.
+        if self.registering.is_none() {
+            let engine = world.nodes[host.at].services.as_ref();
+            let has_device = || engine.is_none_or(|it| it.core.map().get(DEVICE_KEY).is_some());
+            self.has_ended = self.session.follow(now, &self.duty, has_device);
+        }
         self.perform(env, world, host, path);
+        if self.has_ended {
+            self.close(now, path);
+            if let Some(next) =
+                Voter::start(world, host.at, &self.duty, self.memory.clone(), self.has_leases)
+            {
+                let previous = std::mem::replace(self, next);
+                world.with_services(host.at, |it| it.disconnect(previous.engine));
+                self.set_mixed_votes(now, previous.has_mixed_votes);
+            }
+        }
+    }
+
+    /// A frozen CIB manager answers when it resumes.
+    fn read_cib(&mut self, env: &Env<'_>, host: &Host, path: &mut Path) {
+        if self.reading.take_if(|at| *at <= env.now).is_none() {
+            return;
+        } else if host.frozen_until > env.now {
+            self.reading = Some(host.frozen_until);
+            return;
+        }
+        let revision = self.read_revision(host, path);
+        self.session.handle_input(env.now, Input::Renewed(revision));
+        if let Some(members) = self.testing.take() {
+            let view = |cib: &xml::Element| View::new(cib.clone(), env.clocks().unix_seconds, None);
+            let passes =
+                host.document().is_some_and(|it| status::partition::outweighs(&view(it), &members));
+            self.session.handle_input(env.now, Input::Tested(passes));
+        }
+    }
+
+    fn receive(&mut self, now: Time, id: Id, segment: Segment, path: &mut Path) {
+        match (segment, self.connection == Some(id)) {
+            (Segment::Open, true) => {
+                self.connecting = None;
+                self.session.handle_input(now, Input::Connected);
+            }
+            (Segment::Data(mut bytes), true) => {
+                if let Some(message) = Message::take(&mut bytes) {
+                    message.iter().for_each(|it| path.receipts.on_message(it));
+                    self.session.handle_input(now, Input::Message(message.map(Box::new)));
+                }
+            }
+            (Segment::Close, true) => {
+                self.session.handle_input(now, Input::Closed("closed".into()))
+            }
+            (Segment::Close, false) => {}
+            (_, false) => path.to_witness.push(now, id, Segment::Close),
+        }
     }
 
     fn perform(&mut self, env: &mut Env<'_>, world: &mut World, host: &Host, path: &mut Path) {
         let now = env.now;
-        while let Some(output) = self.core.poll_output() {
+        while let Some(output) = self.session.poll_output() {
+            let mut request = None;
             match output {
-                Output::Connect => {
-                    (self.connection, self.connecting) =
-                        (Some(path.open(now)), Some(now + self.device.client.timeout / 2));
+                Output::Connect(limit) => {
+                    (self.connection, self.connecting) = (Some(path.open(now)), Some(now + limit));
                 }
                 Output::Send(mut it) => {
                     // The witness offers leases only to a client that asks for them.
@@ -218,52 +266,43 @@ impl Voter {
                         .for_each(|id| path.to_witness.push(now, id, Segment::Data(it.encode())));
                 }
                 Output::Close => self.close(now, path),
-                Output::Test(ring, members) => {
-                    let waits = members.len() < host.hosts && host.frozen_until > now;
-                    let takes = if waits {
-                        self.device.test_timeout
-                    } else {
-                        millis(env.random.random_range(1..60))
-                    };
-                    self.testing = Some((now + takes, ring, members));
-                }
+                Output::Renew => self.reading = Some(now + millis(env.random.random_range(1..60))),
+                Output::Test(Test::Services(members)) => self.testing = Some(members),
+                Output::Test(Test::Commands(..)) => panic!("no simulated witness has commands"),
+                Output::CancelTest => self.testing = None,
                 Output::Poll(ring, vote) => {
                     if self.logged.replace((ring, vote)) != Some((ring, vote)) {
+                        let RingId { node, seq } = ring;
                         host.log(
                             env,
-                            format_args!(
-                                "voter: the vote in ring {}.{:x}: {vote}",
-                                ring.node, ring.seq
-                            ),
+                            format_args!("voter: the vote in ring {node}.{seq:x}: {vote}"),
                         );
                     }
-                    let ring = RingId { node: NodeId(ring.node), seq: ring.seq };
-                    let request = votequorum::poll_request(NAME, vote, ring).unwrap_or_default();
-                    world.with_services(host.at, |it| it.request(now, self.engine, &request));
+                    if let Some((_, members)) = self.session.membership().filter(|_| vote) {
+                        path.receipts.on_cast(ring, members);
+                    }
+                    request = votequorum::poll_request(DEVICE_NAME, vote, ring).ok();
                 }
                 Output::Share(shares) => {
-                    let request = votequorum::master_wins_request(NAME, shares).unwrap_or_default();
-                    world.with_services(host.at, |it| it.request(now, self.engine, &request));
+                    request = votequorum::master_wins_request(DEVICE_NAME, shares).ok();
+                }
+                Output::Unregister => {
+                    // The two requests differ only in their id.
+                    request = votequorum::register_request(DEVICE_NAME).ok();
+                    request
+                        .iter_mut()
+                        .for_each(|it| _ = it.splice(..4, QDEVICE_UNREGISTER.to_ne_bytes()));
                 }
                 Output::Remember(memory) => self.memory = memory,
                 Output::Trouble(why) => {
-                    if std::mem::replace(&mut self.trouble, why) != self.trouble {
-                        host.log(env, format_args!("voter: trouble: {:?}", self.trouble));
-                    }
+                    host.log(env, format_args!("voter: trouble: {why:?}"));
+                    self.trouble = why;
                 }
                 Output::StartTls => {}
             }
+            if let Some(request) = request {
+                world.with_services(host.at, |it| it.request(now, self.engine, &request));
+            }
         }
     }
-}
-
-fn passes(env: &Env<'_>, host: &Host, members: &[u32]) -> bool {
-    let names: Vec<String> = members.iter().map(|id| format!("n{id}")).collect();
-    members.len() == host.hosts
-        || host.document().filter(|_| host.frozen_until <= env.now).is_some_and(|cib| {
-            status::partition::outweighs(
-                &View::new(cib.clone(), env.clocks().unix_seconds, None),
-                &names,
-            )
-        })
 }

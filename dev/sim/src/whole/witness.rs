@@ -1,5 +1,6 @@
 //! Runs the witness's core on a simulated host.
 
+pub(super) mod ledger;
 mod removed;
 #[cfg(test)]
 mod tests;
@@ -14,6 +15,7 @@ use witness::server::{ClusterId, Id, Input, Output, Server};
 use witness::wire::{Message, Tls};
 
 use super::tcp::{Path, Segment, host_of};
+use ledger::{Decision, Ledger};
 use removed::RemovedNode;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -30,12 +32,13 @@ pub(super) enum State {
 pub(super) struct Witness {
     /// One for each node.
     pub paths: Vec<Path>,
+    pub ledger: Ledger,
     state: State,
     core: Option<Server>,
     open: BTreeSet<Id>,
     disk: Lease,
     /// The writes that are not synced yet, and when they will be.
-    writes: VecDeque<(Time, Lease)>,
+    writes: VecDeque<(Time, Lease, Decision)>,
     pub sync_time: Duration,
     removed: Option<RemovedNode>,
     verbose: bool,
@@ -49,6 +52,7 @@ impl Witness {
     pub fn new(paths: Vec<Path>, sync_time: Duration, verbose: bool) -> Witness {
         Witness {
             paths,
+            ledger: Ledger::default(),
             state: State::Off,
             core: None,
             open: BTreeSet::new(),
@@ -78,11 +82,12 @@ impl Witness {
         self.set_state(now, State::Off);
         // The removed node lacks the new certificate.
         (self.disk, self.removed) = (Lease::default(), None);
+        self.ledger.forget();
         self.set_state(now, state);
     }
 
     pub fn set_state(&mut self, now: Time, state: State) {
-        self.state = state;
+        let before = std::mem::replace(&mut self.state, state);
         if matches!(state, State::Running | State::ReadOnly | State::Paused) {
             let core = self.core.get_or_insert_with(|| {
                 let mut core = Server::new(Tls::Off);
@@ -96,10 +101,14 @@ impl Witness {
         self.core = None;
         self.removed.iter_mut().for_each(|it| it.disconnect(now));
         // The kernel keeps what a process has written, unless the power fails.
-        if let Some((_, lease)) = self.writes.drain(..).next().filter(|_| state != State::Off) {
-            self.disk = lease;
+        let keeps = state != State::Off && before != State::ReadOnly;
+        if let Some((_, lease, decision)) =
+            std::mem::take(&mut self.writes).pop_front().filter(|_| keeps)
+        {
+            self.sync(lease, decision);
         }
         for id in std::mem::take(&mut self.open) {
+            self.ledger.on_closed(id);
             self.paths[host_of(id)].to_node.push(now, id, Segment::Close);
         }
         if state == State::Off {
@@ -121,40 +130,67 @@ impl Witness {
             .min()
     }
 
+    fn sync(&mut self, lease: Lease, decision: Decision) {
+        self.disk = lease;
+        self.ledger.on_synced(decision);
+    }
+
     pub fn step(&mut self, now: Time) {
-        for path in self.paths.iter_mut().filter(|it| !it.is_cut) {
-            let Some((id, segment)) = path.to_witness.pop(now) else { continue };
-            match (segment, &mut self.core) {
-                (Segment::Open, Some(core)) => {
-                    self.open.insert(id);
-                    path.to_node.push(now, id, Segment::Open);
-                    core.handle_input(now, Input::Connected(id));
-                }
-                (Segment::Data(mut bytes), Some(core)) if self.open.contains(&id) => {
-                    while let Some(message) = Message::take(&mut bytes) {
-                        core.handle_input(now, Input::Message(id, message.map(Box::new)));
-                    }
-                }
-                (Segment::Close, Some(core)) if self.open.remove(&id) => {
-                    core.handle_input(now, Input::Closed(id))
-                }
-                (Segment::Close, _) => {}
-                _ => path.to_node.push(now, id, Segment::Close),
+        for at in 0..self.paths.len() {
+            let path = &mut self.paths[at];
+            if let Some((id, segment)) = if path.is_cut { None } else { path.to_witness.pop(now) } {
+                self.receive(now, id, segment);
             }
         }
-        let Some(core) = &mut self.core else { return };
-        if let Some((_, lease)) = self.writes.pop_front_if(|it| it.0 <= now) {
+        if let Some((_, lease, decision)) = self.writes.pop_front_if(|it| it.0 <= now) {
             let is_stored = self.state != State::ReadOnly;
             if is_stored {
-                self.disk = lease;
+                self.sync(lease, decision);
             }
-            core.handle_input(now, Input::Stored(cluster(), is_stored));
+            self.input(now, Input::Stored(cluster(), is_stored));
         }
-        core.handle_timeout(now);
-        if let Some(removed) = &mut self.removed {
+        self.core.iter_mut().for_each(|it| it.handle_timeout(now));
+        self.perform(now);
+        if let (Some(removed), Some(core)) = (&mut self.removed, &mut self.core) {
             removed.client.handle_timeout(now);
             removed.perform(now, core);
         }
+        self.perform(now);
+    }
+
+    fn receive(&mut self, now: Time, id: Id, segment: Segment) {
+        let reply = &mut self.paths[host_of(id)].to_node;
+        match segment {
+            Segment::Open if self.core.is_some() => {
+                self.open.insert(id);
+                reply.push(now, id, Segment::Open);
+                self.input(now, Input::Connected(id));
+            }
+            Segment::Data(mut bytes) if self.open.contains(&id) => {
+                while let Some(message) = Message::take(&mut bytes) {
+                    message.iter().for_each(|it| self.ledger.on_received(id, it));
+                    self.input(now, Input::Message(id, message.map(Box::new)));
+                }
+            }
+            Segment::Close if self.open.remove(&id) => {
+                self.ledger.on_closed(id);
+                self.input(now, Input::Closed(id));
+            }
+            Segment::Close => {}
+            Segment::Open | Segment::Data(_) => reply.push(now, id, Segment::Close),
+        }
+    }
+
+    /// The outputs follow at once, so that the ledger has the reports that they answer.
+    fn input(&mut self, now: Time, input: Input) {
+        if let Some(core) = &mut self.core {
+            core.handle_input(now, input);
+        }
+        self.perform(now);
+    }
+
+    fn perform(&mut self, now: Time) {
+        let Some(core) = &mut self.core else { return };
         while let Some(output) = core.poll_output() {
             match output {
                 Output::Send(removed::CONNECTION, it) => {
@@ -167,13 +203,18 @@ impl Witness {
                     self.removed.iter_mut().for_each(|it| it.disconnect(now))
                 }
                 Output::Send(id, it) => {
+                    self.ledger.on_sent(id, &it);
                     self.paths[host_of(id)].to_node.push(now, id, Segment::Data(it.encode()))
                 }
                 Output::Close(id) => {
                     self.open.remove(&id);
+                    self.ledger.on_closed(id);
                     self.paths[host_of(id)].to_node.push(now, id, Segment::Close);
                 }
-                Output::Store(_, lease) => self.writes.push_back((now + self.sync_time, lease)),
+                Output::Store(_, lease) => {
+                    let decision = self.ledger.decide(lease.ring);
+                    self.writes.push_back((now + self.sync_time, lease, decision));
+                }
                 Output::Log(line) if self.verbose => {
                     crate::log(now, format_args!("witness: {line}"))
                 }

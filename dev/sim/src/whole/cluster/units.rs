@@ -10,7 +10,6 @@ use super::{Cause, Cluster, Event, death};
 use crate::stack::document::REMOTE;
 use crate::stack::power::PowerAction;
 use crate::whole::coverage::Rare;
-use crate::whole::facts::ring_of;
 use crate::whole::locks::Locks;
 use crate::whole::machine::{Condition, Keys, Machine, Power, Units};
 use crate::whole::mix::{Fencing, millis, pick, seconds};
@@ -99,41 +98,18 @@ impl Cluster {
         let machine = &mut self.machines[at];
         if machine.condition.lacks_voter {
             self.end_voter(at);
-        } else if let (None, Some(device)) = (&machine.voter, &self.setups[at].device) {
-            machine.voter = Voter::start(
-                &mut self.world,
-                &self.hosts[at],
-                device,
-                machine.keys.witness_memory.clone(),
-                self.mix.has_leases(at),
-            );
-        } else if machine
-            .voter
-            .as_mut()
-            .is_some_and(|it| it.read_revision(self.world.now(), &self.hosts[at]))
-        {
+        } else if let Some(voter) = &mut machine.voter {
+            voter.follow_files(&self.setups[at].duty, self.setups[at].are_files_final);
+            voter.watch_revision(self.world.now(), &self.hosts[at], &mut self.witness.paths[at]);
             self.step_voter(at);
-        }
-    }
-
-    /// Starts a new session if the settings have changed. It mirrors `Session::is_replaced_by`.
-    pub fn replace_voter(&mut self, at: usize) {
-        let Some(voter) = &self.machines[at].voter else { return };
-        let is_replaced = match &self.setups[at].device {
-            Some(new) => *new != voter.device && ring_of(self, at).len() >= self.hosts[at].hosts,
-            None => self.engine(at).is_some_and(|it| it.map().get("quorum.device.model").is_none()),
-        };
-        if is_replaced && self.engine(at).is_some_and(|it| !it.is_syncing()) {
-            // There is only one witness.
-            let is_removed = self.setups[at].device.is_none();
-            if is_removed {
-                voter.unregister(&mut self.world, at);
+            if self.machines[at].voter.as_ref().is_some_and(Voter::has_ended) {
+                self.end_voter(at);
             }
-            self.end_voter(at);
-            if is_removed {
-                self.machines[at].keys.witness_memory = Default::default();
-            }
-            self.run_voter(at);
+        } else {
+            let (memory, has_leases) =
+                (machine.keys.witness_memory.clone(), self.mix.has_leases(at));
+            machine.voter =
+                Voter::start(&mut self.world, at, &self.setups[at].duty, memory, has_leases);
         }
     }
 
@@ -178,6 +154,11 @@ impl Cluster {
                 self.mix.fencing == Fencing::SbdDisk,
             ));
         }
+        if self.hosts[at].inspects_sbd() {
+            let facts = machine.sbd.as_ref().map(|it| it.facts(&self.hosts[at].name));
+            self.with_host(at, |host, env| host.on_sbd_inspected(env, facts));
+        }
+        let machine = &mut self.machines[at];
         let stop = if machine.condition.is_stopped { Input::Stop } else { Input::Leave };
         match (&machine.pacemakerd, machine.condition.is_stopped || is_leaving) {
             (None, false) => {

@@ -10,19 +10,20 @@ use corosync_conf::timeouts::reset_wait_s;
 use member::job::{JobId, Record, Secret, SecretKind, Step};
 use member::sbd::{self, Header, Report, Settings, Watchdog};
 use member::service::State;
+use member::voter::Duty;
 use pacemaker_client::sbd::DiskTimeouts;
-use witness::conf::Device;
 
 use self::process::Process;
 use super::Shared;
 use super::command::{KEY_SIZE, with_link};
 use super::layout::Layout;
-use crate::files::{Files, conf_of};
+use crate::files::Files;
 use crate::whole::cluster::{Cluster, Event};
 use crate::whole::coverage::Rare;
 use crate::whole::facts::{has_joined, ring_of};
 use crate::whole::machine::Units;
 use crate::whole::mix::Fencing;
+use crate::whole::voter::Voter;
 
 /// Mirrors `setup::sbd::restart`.
 #[derive(PartialEq)]
@@ -140,21 +141,29 @@ impl Member {
                 self.process = Process::start(cluster, self);
                 self.follow_files(cluster);
             }
-            cluster.replace_voter(at);
+            cluster.setups[at].are_files_final = self.state.are_files_final();
         }
     }
 
-    /// Mirrors `Voter::update`.
     pub fn follow_files(&self, cluster: &mut Cluster) {
         let files = cluster.world.nodes[self.at].files.as_ref();
         let watchdog_s = self.sbd.as_ref().map(Settings::reset_s);
         let changing = self.state.changing_witness();
-        let read = |it: &Files| {
-            let conf = conf_of(changing.unwrap_or(&it.conf));
-            Device::read(&conf, watchdog_s.unwrap_or(0)).expect("the device is valid")
+        let duty = match files.filter(|_| !self.credentials.0.is_empty()) {
+            Some(files) => {
+                let (conf, credentials) =
+                    (changing.unwrap_or(&files.conf), self.credentials.0.clone());
+                Duty::read(conf, credentials, watchdog_s.unwrap_or(0)).expect("the device is valid")
+            }
+            None => Duty::without_credentials(changing.is_some()),
         };
         let setup = &mut cluster.setups[self.at];
-        setup.device = files.filter(|_| !self.credentials.0.is_empty()).and_then(read);
+        (setup.device, setup.are_files_final) =
+            (duty.wanted().map(|it| it.device.clone()), self.state.are_files_final());
+        if let Some(voter) = &mut cluster.machines[self.at].voter {
+            voter.follow_files(&duty, setup.are_files_final);
+        }
+        setup.duty = duty;
         (setup.watchdog_s, setup.has_mixed_votes) = (watchdog_s, changing.is_some());
         cluster.hosts[self.at].sbd = Some(setup.sbd());
     }
@@ -211,14 +220,14 @@ impl Member {
     }
 
     pub fn has_vote(&self, cluster: &Cluster) -> bool {
-        let (voter, wanted) = (&cluster.machines[self.at].voter, &cluster.setups[self.at].device);
-        voter.as_ref().is_some_and(|it| it.has_vote() && Some(&it.device) == wanted.as_ref())
+        cluster.machines[self.at].voter.as_ref().is_some_and(Voter::has_vote)
     }
 
     pub fn report(&self, cluster: &mut Cluster, shared: &Shared) -> Report {
         let nodes = Vec::from_iter((1..=cluster.mix.nodes).map(|id| format!("n{id}")));
         let header = shared.header.map(|timeouts| Header { uuid: "1".into(), timeouts, nodes });
         let votes = cluster.votes(self.at, NodeId(0));
+        let voter = cluster.machines[self.at].voter.as_ref();
         Report {
             state: if self.sbd.is_some() { sbd::State::Running } else { sbd::State::Stopped },
             settings: self.sbd.clone().unwrap_or_default(),
@@ -228,7 +237,7 @@ impl Member {
             is_restarting: self.restart.as_ref().is_some_and(|it| it.1 != Restart::Ended),
             failure: None,
             has_all_votes: votes.is_some_and(|it| it.total_votes >= it.expected_votes)
-                && (cluster.setups[self.at].device.is_none() || self.has_vote(cluster)),
+                && voter.map_or(cluster.setups[self.at].device.is_none(), |it| !it.lacks_vote()),
             has_wrong_name: false,
             stays_armed: false,
         }

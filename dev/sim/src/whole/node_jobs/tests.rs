@@ -228,8 +228,11 @@ fn a_power_cut_while_the_witness_clients_take_new_settings_costs_no_quorum() {
     run.inject(Fault::PowerCut(0), seconds(60));
     // The survivors still count the lost node as a member.
     for at in 1..3 {
-        run.cluster.setups[at].device.as_mut().unwrap().test_timeout += seconds(1);
-        run.cluster.replace_voter(at);
+        let ::member::voter::Duty::Vote(wanted) = &mut run.cluster.setups[at].duty else {
+            panic!()
+        };
+        wanted.device.test_timeout += seconds(1);
+        run.cluster.run_units(at);
     }
     for _ in 0..2000 {
         run.run_for(Duration::from_millis(10));
