@@ -52,6 +52,8 @@ pub(crate) enum EngineEvent {
         /// Nodes that left the ring, not only the group.
         down: Vec<NodeId>,
     },
+    /// CPG reports the members of a new ring.
+    Ring(Vec<NodeId>),
     /// The membership changed.
     Quorum {
         quorate: bool,

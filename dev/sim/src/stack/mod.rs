@@ -73,7 +73,7 @@ fn apply_to_group(group: &mut Group, now: Time, engine_event: EngineEvent) -> Ve
             group.nodes_down(&down);
             group.confchg(now, &members, &left)
         }
-        EngineEvent::Quorum { .. } => Vec::new(),
+        EngineEvent::Ring(_) | EngineEvent::Quorum { .. } => Vec::new(),
     }
 }
 
