@@ -340,8 +340,13 @@ impl Host {
     pub(crate) fn fenced_on_group(&mut self, env: &mut Env<'_>, engine_event: EngineEvent) {
         let now = env.now;
         let Some(side) = self.fenced() else { return };
-        if matches!(engine_event, EngineEvent::Group { .. }) {
-            side.group_changed = now;
+        match &engine_event {
+            EngineEvent::Group { .. } => side.group_changed = now,
+            EngineEvent::Ring(members) => {
+                return self
+                    .fenced_input(env, Input::Ring(members.iter().map(|id| id.0).collect()));
+            }
+            _ => {}
         }
         let mut has_changed = false;
         for event in super::apply_to_group(&mut side.group, now, engine_event) {

@@ -59,7 +59,10 @@ impl Groups {
         match (request, self.members.get_mut(&(at, daemon))) {
             (CpgRequest::Join, _) => {
                 let conn = engine.connect(now, ServiceId::Cpg);
-                engine.send(conn, cpg::join_request(name_of(daemon), pid, 0).unwrap_or_default());
+                let flags =
+                    if daemon == Daemon::Fenced { cpg::DELIVER_INITIAL_TOTEM_CONF } else { 0 };
+                engine
+                    .send(conn, cpg::join_request(name_of(daemon), pid, flags).unwrap_or_default());
                 let quorum = (daemon == Daemon::Controld).then(|| track_quorum(now, engine));
                 let member =
                     Member { conn, quorum, pid, has_left: false, sent: 0, others: BTreeMap::new() };
@@ -143,6 +146,9 @@ impl Groups {
                     .map(|it| it.node)
                     .collect();
                 EngineEvent::Group { members: addresses(&members), left: addresses(&left), down }
+            }
+            Event::TotemConfchg { members, .. } if daemon == Daemon::Fenced => {
+                EngineEvent::Ring(members)
             }
             Event::TotemConfchg { .. } => return None,
         };

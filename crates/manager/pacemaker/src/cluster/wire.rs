@@ -110,6 +110,8 @@ pub struct Wire {
     cpg: Cpg,
     name: Vec<u8>,
     lost: bool,
+    /// The memberships that have not been taken. `None` unless the daemon follows them.
+    rings: Option<Vec<Vec<NodeId>>>,
 }
 
 impl Wire {
@@ -130,14 +132,25 @@ impl Wire {
         // Upstream includes the terminating NUL in the name.
         let mut name = group.as_bytes().to_vec();
         name.push(0);
-        Ok((Wire { cpg, name, lost: false }, core))
+        Ok((Wire { cpg, name, lost: false, rings: None }, core))
+    }
+
+    /// Keeps the ring's memberships for [`take_rings`](Self::take_rings). Call it before the join.
+    pub fn follow_rings(&mut self) {
+        self.rings = Some(Vec::new());
+    }
+
+    /// The members of each ring since the last call, including nodes that are not in the group.
+    pub fn take_rings(&mut self) -> Vec<Vec<NodeId>> {
+        self.rings.as_mut().map(std::mem::take).unwrap_or_default()
     }
 
     pub fn join(&mut self) -> Result<(), CsError> {
+        let flags = if self.rings.is_some() { cpg::DELIVER_INITIAL_TOTEM_CONF } else { 0 };
         let (cpg, name) = (&mut self.cpg, &self.name);
         retry(TRIES, PAUSE, || {
             qb::progress::step();
-            cpg.join(name, 0)
+            cpg.join(name, flags)
         })
     }
 
@@ -176,7 +189,11 @@ impl Wire {
     pub fn receive(&mut self) -> Result<Option<CpgEvent>, CsError> {
         loop {
             match self.cpg.dispatch() {
-                Ok(Some(cpg::Event::TotemConfchg { .. })) => {}
+                Ok(Some(cpg::Event::TotemConfchg { members, .. })) => {
+                    if let Some(rings) = &mut self.rings {
+                        rings.push(members);
+                    }
+                }
                 Ok(Some(event)) => return Ok(Some(CpgEvent(event))),
                 Ok(None) => return Ok(None),
                 Err(error) if is_busy(error) => return Ok(None),

@@ -57,6 +57,8 @@ pub enum Input<'a> {
     },
     /// The active fencers: node ids by name.
     Peers(BTreeMap<String, u32>),
+    /// The ids of the ring's members, with or without a fencer.
+    Ring(BTreeSet<u32>),
     /// Node names from Corosync's nodelist or from peers. They remain valid if the nodes are lost.
     Names(Names),
     /// The agent of an [`Output::Run`] has ended.
@@ -165,6 +167,8 @@ pub struct Core {
     pub(super) api_levels: Vec<Level>,
     /// The active fencers, including this one: node ids by name.
     pub(super) peers: BTreeMap<String, u32>,
+    /// The ids of the ring's members, which give their votes also without a fencer.
+    pub(super) ring: BTreeSet<u32>,
     pub(super) names: NodeNames,
     pub(super) incarnations: PeerIncarnations,
     pub(super) jobs: BTreeMap<u64, Job>,
@@ -198,6 +202,7 @@ impl Core {
             topology: Topology::default(),
             api_levels: Vec::new(),
             peers: BTreeMap::new(),
+            ring: BTreeSet::new(),
             names: NodeNames::default(),
             incarnations: PeerIncarnations::default(),
             jobs: BTreeMap::new(),
@@ -262,6 +267,7 @@ impl Core {
                 self.review_watchdog_waits(now, &before);
                 self.peers_changed(now);
             }
+            Input::Ring(members) => self.on_ring(now, members),
             Input::Names(names) => self.names.report(names),
             Input::Ended { job, ended, stdout, stderr } => {
                 self.on_ended(now, job, &ended, &stdout, &stderr);

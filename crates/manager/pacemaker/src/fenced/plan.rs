@@ -89,6 +89,8 @@ pub struct Plan {
     pub delay_s: i64,
     /// The target may have rejoined during its last fencing, so [`Plan::split_reboot`] applies.
     pub needs_split: bool,
+    /// A node other than the target has left the ring since the request.
+    pub has_lost_member: bool,
     /// The phase that the current level has entered.
     pub phase: Phase,
     /// Why a peer cannot use a device that may cover the target.
@@ -145,6 +147,7 @@ impl Plan {
             base_timeout_s,
             delay_s,
             needs_split: false,
+            has_lost_member: false,
             phase: Phase::Whole,
             obstacle: None,
         }

@@ -124,6 +124,7 @@ fn join_cluster() -> io::Result<(Wire, Group)> {
             "cannot connect to Corosync: {error}. Check `systemctl status corosync`"
         ))
     })?;
+    wire.follow_rings();
     wire.join().map_err(|error| {
         io::Error::other(format!(
             "cannot join the corosync process group: {error}. Check `systemctl status corosync`"
@@ -344,7 +345,7 @@ impl Shell {
                 return;
             }
         };
-        let mut peers = false;
+        let (rings, mut peers) = (wire.take_rings(), false);
         for event in events {
             match event {
                 GroupEvent::Message { name, xml, .. } => {
@@ -376,6 +377,9 @@ impl Shell {
         }
         if peers {
             self.peers_changed();
+        }
+        for members in rings {
+            self.input(Input::Ring(members.iter().map(|id| id.0).collect()));
         }
         self.drain();
     }

@@ -481,6 +481,32 @@ fn the_wait_for_a_watchdog_starts_again_with_other_members() {
 }
 
 #[test]
+fn a_member_without_a_fencer_restarts_the_wait_for_a_watchdog_once_one_has_left() {
+    // Node 1 is the target, and node 4 has no fencer. The rings follow after 3 s each.
+    let rows: [([&[u32]; 3], _); 5] = [
+        ([&[2, 3, 4], &[2, 3], &[2, 3]], 15),
+        ([&[2, 3, 4], &[2, 3], &[2, 3, 4]], 18),
+        ([&[2, 3], &[2, 3, 4], &[2, 3, 4]], 12),
+        ([&[1, 2, 3], &[2, 3], &[2, 3, 4]], 12),
+        ([&[2, 3, 4], &[1, 2, 3], &[1, 2, 3]], 12),
+    ];
+    for ([first, rest @ ..], second) in rows {
+        let mut net = Net::new(3);
+        enable_watchdog(&mut net, 10, None);
+        net.kill("n1");
+        net.wait(2);
+        net.input("n2", Input::Ring(first.iter().copied().collect()));
+        net.fence(("n2", 1), 5, "reboot", "n1");
+        for ring in rest {
+            net.wait(3);
+            net.input("n2", Input::Ring(ring.iter().copied().collect()));
+        }
+        net.wait(20);
+        assert_eq!(net.answer(("n2", 1), 5), ok(second), "{first:?} {rest:?}");
+    }
+}
+
+#[test]
 fn real_devices_are_preferred_to_the_watchdog() {
     let mut net = Net::new(3);
     enable_watchdog(&mut net, 10, None);

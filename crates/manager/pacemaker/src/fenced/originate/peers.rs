@@ -1,6 +1,6 @@
 //! Handles fencers that join or leave while operations are pending.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use agents::Outcome;
 use agents::exit_status::ExecStatus;
@@ -75,6 +75,30 @@ impl Core {
             } else if !is_here && (have_others_changed || was_back && self.peers != *before) {
                 self.await_watchdog(now, &id, asked.as_deref());
             }
+        }
+    }
+
+    /// A node without a fencer also takes its vote to the target when it leaves the ring, and until it
+    /// returns. A node that only joins has not cost this partition its quorum, so a reboot of another
+    /// lost node does not delay the result.
+    pub(in crate::fenced) fn on_ring(&mut self, now: Now, members: BTreeSet<u32>) {
+        let before = std::mem::replace(&mut self.ring, members);
+        let mut waits = Vec::new();
+        for op in self.operations.values_mut().filter(|op| !op.state.is_final()) {
+            let Role::Originator(plan) = &mut op.role else { continue };
+            let target = self.names.id_of(&op.target);
+            let is_other = |id: &u32| Some(*id) != target;
+            plan.has_lost_member |= before.difference(&self.ring).any(is_other);
+            if let StepState::Watchdog { peer, .. } = &plan.step_state
+                && plan.has_lost_member
+                && before.symmetric_difference(&self.ring).any(is_other)
+                && self.ring.iter().all(is_other)
+            {
+                waits.push((op.id.clone(), peer.clone()));
+            }
+        }
+        for (id, asked) in waits {
+            self.await_watchdog(now, &id, asked.as_deref());
         }
     }
 
