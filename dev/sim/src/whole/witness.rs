@@ -72,10 +72,6 @@ impl Witness {
         self.removed = Some(RemovedNode::boot(now, settings, self.paths.len()));
     }
 
-    pub fn lease(&self) -> &Lease {
-        &self.disk
-    }
-
     /// It no longer knows the cluster.
     pub fn forget(&mut self, now: Time) {
         let state = self.state;
