@@ -202,7 +202,7 @@ pub(super) fn draw(cluster: &mut Cluster, family: Family) -> Vec<Planned> {
         (Family::WitnessLost, 0) => lasting(Fault::VoterStopped(at)),
         (Family::WitnessLost, 1..4) => lasting(Fault::Witness(pick(
             random,
-            &[State::Off, State::Off, State::Stopped, State::Paused],
+            &[State::Off, State::Off, State::Stopped, State::Paused, State::ReadOnly],
         ))),
         (Family::WitnessLost, _) => lasting(Fault::WitnessCut(at)),
         (Family::Daemon, 0 | 5) => once(Fault::EngineKilled(at)),
