@@ -42,7 +42,8 @@ fn the_wait_starts_again_when_another_node_leaves() {
     run.inject(Fault::PowerCut(other), seconds(200));
     run.run_for(seconds(60));
     assert_eq!(run.cluster.found.violation, None);
-    assert!(run.cluster.all().any(|at| run.cluster.runs(at, SERVICE)));
+    let mut pending = run.cluster.hosts.iter().flat_map(|it| it.fencing_attempts());
+    assert!(pending.all(|it| it.target != 0));
 }
 
 #[test]

@@ -46,6 +46,8 @@ fn a_new_ring_does_not_inherit_the_vote_without_the_witness() {
 #[test]
 fn the_other_half_gets_no_vote_while_the_holder_lacks_the_witness() {
     let mut run = Run::scripted(Mix { fencing: Fencing::None, ..witnessed(2) }, ());
+    // The write must not hide a missing wait for the loser's confirmation.
+    run.cluster.witness.sync_time = seconds(0);
     run.inject(split([0]), seconds(100));
     expect(&mut run, 10, [0]);
     run.inject(Fault::WitnessCut(0), seconds(100));
