@@ -15,7 +15,7 @@ const INTERVAL: Duration = Duration::from_secs(10);
 const PAUSE: Duration = Duration::from_secs(1);
 
 pub enum Input {
-    /// The CIB has changed. The other nodes wait so long for this node's watchdog, if they rely on it.
+    /// The CIB has changed. It has the other nodes' wait for this node's watchdog, if they rely on it.
     Configured(Option<Duration>),
     /// Answers [`Output::Inspect`]. `None` if sbd does not run.
     Inspected(Option<Facts>),

@@ -52,7 +52,7 @@ struct History {
     /// When its ring last changed, or had a member that could not answer a query.
     unsteady: Time,
     reset: Option<Time>,
-    /// The fencers may have been told not to rely on its sbd.
+    /// Its fencer may have announced a flaw of its sbd.
     is_unreliable: bool,
 }
 
