@@ -267,7 +267,7 @@ fn part_of(plan: &Plan, action: ActIx) -> Part {
     plan.actions[action].rsc.map_or(Part::Action(action), |rsc| service(plan.cluster(), rsc))
 }
 
-fn fenced_node(action: &Action) -> Option<NodeIx> {
+pub(crate) fn fenced_node(action: &Action) -> Option<NodeIx> {
     let unfences = action.meta.get("stonith_action").is_some_and(|it| it == "on");
     action.node.filter(|_| action.task == "stonith" && !unfences)
 }

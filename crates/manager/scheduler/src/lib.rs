@@ -37,6 +37,7 @@ pub mod scores;
 pub mod second_copy;
 pub mod simulate;
 pub mod status_text;
+pub mod stuck;
 pub mod survive;
 pub mod text;
 pub mod trace;

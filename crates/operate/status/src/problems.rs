@@ -9,7 +9,7 @@ use std::cell::LazyCell;
 use std::collections::{HashMap, HashSet};
 
 use base::text::escape_line;
-use scheduler::{Plan, PlanOptions};
+use scheduler::{Input, Plan, PlanOptions};
 
 use crate::View;
 
@@ -33,6 +33,7 @@ pub use health::{State as SickState, Symptom, Verdict};
 pub use kind::{Kind, Level, Severity, Subject};
 pub use lasting::OUTAGE_MAX_S;
 pub use observed::{Link, LostNode, NotSurvived, Observed, Outage, Votes, Witness};
+pub use scheduler::stuck::Cause;
 pub use services::{Service, is_serving, services};
 pub use table::names;
 
@@ -63,6 +64,8 @@ pub struct Problem {
     pub command: Option<String>,
     /// The resources that are unavailable because of this problem.
     pub unavailable: Vec<String>,
+    /// What keeps the subject from running, if it is an unavailable resource.
+    pub causes: Vec<Cause>,
     /// The problems that follow from this one, and are therefore not listed.
     pub consequences: Vec<(Kind, Subject)>,
 }
@@ -79,7 +82,15 @@ pub fn problems(view: Option<&View>, observed: &Observed) -> Vec<Problem> {
 }
 
 fn plan_of(view: &View) -> Plan {
-    let input = View::input(&view.cib, view.now, view.live.is_some());
+    plan_with(view, View::input(&view.cib, view.now, view.live.is_some()))
+}
+
+/// A trace takes time, so it is made only for a resource that the plan leaves down.
+fn traced_plan_of(view: &View) -> Plan {
+    plan_with(view, Input { trace: true, ..View::input(&view.cib, view.now, view.live.is_some()) })
+}
+
+fn plan_with(view: &View, input: Input) -> Plan {
     scheduler::schedule(&view.cib, PlanOptions { input, ..PlanOptions::default() })
 }
 
@@ -101,8 +112,9 @@ fn list<'a>(view: &'a View, plan: &dyn Fn() -> &'a Plan, observed: &Observed) ->
     let mut found = match cluster::blocker(view, observed, &services) {
         Some(blocker) => vec![blocker],
         None => {
-            let lost = nodes::lost(view, observed, &services);
-            [lost, resources::unavailable(view, plan, &services)].concat()
+            let mut stopped = resources::unavailable(view, plan, &services);
+            let lost = nodes::lost(view, observed, &services, &mut stopped);
+            [lost, stopped].concat()
         }
     };
     waiting::add(&mut found, view, plan, &services);

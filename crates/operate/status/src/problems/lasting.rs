@@ -51,5 +51,5 @@ fn raised(old: Problem, service: &Service, view: &View) -> Problem {
     // problem would change its id, and alerts would send it again.
     let own_reason = service.failures.last().map(|it| it.reason.clone());
     let reason = own_reason.filter(|it| !it.is_empty()).or(old.reason);
-    Problem { reason, now: old.now, unavailable: old.unavailable, ..new }
+    Problem { reason, now: old.now, unavailable: old.unavailable, causes: old.causes, ..new }
 }

@@ -8,7 +8,7 @@ use scheduler::model::NodeKind;
 
 use super::services::Service;
 use super::table::{Fencing, Finding};
-use super::{Observed, Problem};
+use super::{Cause, Observed, Problem};
 use crate::jobs::Job;
 use crate::model::Time;
 use crate::turn::Turn;
@@ -18,8 +18,14 @@ use crate::{FenceEvent, FenceState, View};
 /// often means only that the device was busy.
 const FENCING_FAILURES_MAX: usize = 2;
 
-/// The unclean nodes, each with the resources that wait for its fencing.
-pub(super) fn lost(view: &View, observed: &Observed, services: &[Service]) -> Vec<Problem> {
+/// The unclean nodes, each with the resources that wait for its fencing. If an administrator must
+/// fence a node, its problem replaces those of the `stopped` resources that wait for nothing else.
+pub(super) fn lost(
+    view: &View,
+    observed: &Observed,
+    services: &[Service],
+    stopped: &mut Vec<Problem>,
+) -> Vec<Problem> {
     let sched = &view.sched;
     let mut waiting: BTreeMap<NodeIx, Vec<String>> = BTreeMap::new();
     for service in services {
@@ -49,7 +55,11 @@ pub(super) fn lost(view: &View, observed: &Observed, services: &[Service]) -> Ve
         } else {
             Fencing::Running { has_failed: !failures.is_empty() }
         };
-        let unavailable = waiting.remove(&node).unwrap_or_default();
+        let mut unavailable = waiting.remove(&node).unwrap_or_default();
+        if !matches!(fencing, Fencing::Running { .. } | Fencing::Disabled) {
+            let waits = |it: &mut Problem| it.causes == [Cause::Fencing(n.name.to_string())];
+            unavailable.extend(stopped.extract_if(.., waits).flat_map(|it| it.unavailable));
+        }
         let finding = Finding::NodeLost {
             node: &n.name,
             online: n.online,

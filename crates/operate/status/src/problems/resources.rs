@@ -1,17 +1,18 @@
 //! Finds the problems of resources. An unavailable resource has the level `wait` if the scheduler's
 //! plan recovers it, and `act` if not.
 
+use std::cell::LazyCell;
 use std::collections::HashMap;
 
 use scheduler::action::flag;
 use scheduler::ids::RscIx;
 use scheduler::model::{Role, Variant};
 use scheduler::score::INFINITY;
-use scheduler::{ClusterState, Plan};
+use scheduler::{ClusterState, Plan, stuck};
 
 use super::services::{Service, lineage};
-use super::table::Finding;
-use super::{Level, Problem};
+use super::table::{Finding, sentences};
+use super::{Cause, Problem, traced_plan_of};
 use crate::View;
 use crate::facts::Failure;
 
@@ -31,6 +32,9 @@ pub(super) fn unavailable<'a>(
 ) -> Vec<Problem> {
     let sched = &view.sched;
     let mut found: Vec<Problem> = Vec::new();
+    let traced = LazyCell::new(|| traced_plan_of(view));
+    let fenced = LazyCell::new(|| stuck::awaiting_fencing(plan()));
+    let fencing = |rsc: &RscIx| Some(plan().cluster().nodes[*fenced.get(rsc)?].name.to_string());
     // For each ordered group, why its later members do not run: the position in `found` of an
     // earlier member's problem, or `None` if an earlier member is stopped on purpose.
     let mut causes: HashMap<RscIx, Option<usize>> = HashMap::new();
@@ -46,7 +50,7 @@ pub(super) fn unavailable<'a>(
         if !service.is_unavailable(sched) || is_blocked || service.lost_hosts(sched).count() > 0 {
             continue;
         }
-        let problem = examine(view, plan(), service);
+        let problem = examine(view, (plan(), &|| &traced), &fencing, service);
         match (group.and_then(|group| causes.get(&group)), problem) {
             (_, None) | (Some(None), _) => {}
             (Some(Some(at)), Some(problem)) if found[*at].level <= problem.level => {
@@ -62,13 +66,20 @@ pub(super) fn unavailable<'a>(
 }
 
 /// The problem of an unavailable service. `None` if it lacks a ticket, or if it is a fence device
-/// that is about to start.
-fn examine(view: &View, plan: &Plan, service: &Service) -> Option<Problem> {
+/// that is about to start. `fencing` names the node for whose fencing an instance waits.
+fn examine<'a>(
+    view: &View,
+    (plan, traced): (&Plan, &dyn Fn() -> &'a Plan),
+    fencing: &dyn Fn(&RscIx) -> Option<String>,
+    service: &Service,
+) -> Option<Problem> {
     let sched = &view.sched;
     let (resource, runs) = (service.id.as_str(), service.runs(sched));
-    let planned = service.instances.iter();
-    let planned: Vec<RscIx> =
-        planned.filter_map(|rsc| plan.cluster().find_resource(&sched.rscs[*rsc].id)).collect();
+    let instances_in = |plan: &Plan| -> Vec<RscIx> {
+        let ids = service.instances.iter().map(|rsc| &sched.rscs[*rsc].id);
+        ids.filter_map(|id| plan.cluster().find_resource(id)).collect()
+    };
+    let planned = instances_in(plan);
     if lacks_ticket(plan, *planned.first()?, runs) {
         return None;
     }
@@ -79,38 +90,67 @@ fn examine(view: &View, plan: &Plan, service: &Service) -> Option<Problem> {
             .map(|node| sched.nodes[node].name.as_str())
     };
     let next = |task: &str| pending(task).or_else(|| planned_node(plan, &planned, task));
+    // An agent sets its promotion score when it starts, so a later plan may promote.
+    let is_starting = |rsc: &RscIx| {
+        let r = &plan.cluster().rscs[*rsc];
+        (r.active.is_empty() || r.failed) && planned_node(plan, &[*rsc], "start").is_some()
+    };
     let failure = service.failures.last();
-    let finding = if service.is_fence_device(sched) {
-        if next("start").is_some() {
-            return None;
+    let finding = match (runs, next(if runs { "promote" } else { "start" })) {
+        _ if service.is_fence_device(sched) => {
+            let finding = Finding::FenceDeviceDown { resource };
+            return next("start").is_none().then(|| with_failure(view, &finding, failure));
         }
-        Finding::FenceDeviceDown { resource }
-    } else if runs {
-        // An agent sets its promotion score when it starts, so a later plan may promote.
-        let is_starting = |rsc: &RscIx| {
-            let r = &plan.cluster().rscs[*rsc];
-            (r.active.is_empty() || r.failed) && planned_node(plan, &[*rsc], "start").is_some()
-        };
-        match (next("promote"), pending("start").is_some() || planned.iter().any(is_starting)) {
-            (None, false) => Finding::NotPromoted { resource, has_failed: failure.is_some() },
-            (node, _) => Finding::Promoting { resource, node },
+        (false, Some(node)) => Finding::Starting { resource, node, failure },
+        (true, node)
+            if node.is_some() || pending("start").is_some() || planned.iter().any(is_starting) =>
+        {
+            Finding::Promoting { resource, node }
         }
-    } else {
-        match (next("start"), failure) {
-            (Some(node), failure) => Finding::Starting { resource, node, failure },
-            (None, Some(failure)) => match next_attempt(view, service) {
-                Some((at, delay_s)) => {
-                    Finding::StartsLater { resource, failure, at, is_soon: delay_s <= SOON_S }
-                }
-                None => Finding::StartsNowhere { resource, failure },
-            },
-            (None, None) => Finding::NotAllowed { resource },
+        _ => {
+            let role = if runs { Role::Promoted } else { Role::Started };
+            return Some(left_down(
+                view,
+                service,
+                stuck::causes(traced(), &instances_in(traced()), role),
+            ));
         }
     };
+    let mut problem = with_failure(view, &finding, failure);
+    problem.unavailable.push(service.id.clone());
+    problem.causes.extend(planned.iter().find_map(fencing).map(Cause::Fencing));
+    append_causes(&mut problem, |_| true);
+    Some(problem)
+}
+
+/// The problem of a service that the plan does not recover. It names a failure only if that is
+/// among the `causes`.
+fn left_down(view: &View, service: &Service, causes: Vec<Cause>) -> Problem {
+    let (resource, runs) = (service.id.as_str(), service.runs(&view.sched));
+    let is_failure = |it: &Cause| matches!(it, Cause::Failure(_));
+    let bans = |it: &&Failure| causes.contains(&Cause::Failure(it.node.clone()));
+    let failure = service.failures.iter().rfind(bans).or(service.failures.last());
+    let failure = failure.filter(|_| causes.first().is_some_and(is_failure));
+    let finding = match (failure.filter(|_| !runs), next_attempt(view, service)) {
+        (Some(failure), Some((at, delay_s))) => {
+            Finding::StartsLater { resource, failure, at, is_soon: delay_s <= SOON_S }
+        }
+        (Some(failure), None) => Finding::StartsNowhere { resource, failure },
+        (None, _) => Finding::NotAllowed { resource, runs, causes: &causes },
+    };
     let problem = with_failure(view, &finding, failure);
-    let unavailable =
-        if problem.level == Level::Watch { Vec::new() } else { vec![service.id.clone()] };
-    Some(Problem { unavailable, ..problem })
+    let mut problem = Problem { unavailable: vec![service.id.clone()], causes, ..problem };
+    if failure.is_some() && !runs {
+        append_causes(&mut problem, |it| !is_failure(it));
+    }
+    problem
+}
+
+fn append_causes(problem: &mut Problem, is_new: impl Fn(&Cause) -> bool) {
+    let new = Vec::from_iter(problem.causes.iter().filter(|it| is_new(it)).cloned());
+    if let Some((now, more)) = problem.now.as_mut().zip(sentences(&new)) {
+        *now += &format!(" {more}");
+    }
 }
 
 /// When the first failure expires, with `failure-timeout` or `reconnect_interval`, and that delay.

@@ -5,7 +5,7 @@ use health::{Symptom, Verdict};
 use pacemaker_client::controld::DISCARDED_ATTRIBUTE;
 use pacemaker_client::retry_delay::Notice;
 
-use super::{Kind, Level, Link, LostNode, NotSurvived, Problem, Severity, Subject, Votes};
+use super::{Cause, Kind, Level, Link, LostNode, NotSurvived, Problem, Severity, Subject, Votes};
 use crate::facts::Failure;
 use crate::incident::time_of_day;
 use crate::job_summary::JobSummary;
@@ -62,9 +62,8 @@ pub(super) enum Finding<'a> {
     StartsNowhere { resource: &'a str, failure: &'a Failure },
     StartsLater { resource: &'a str, failure: &'a Failure, at: i64, is_soon: bool },
     StaysDown { resource: &'a str, runs: bool },
-    NotAllowed { resource: &'a str },
+    NotAllowed { resource: &'a str, runs: bool, causes: &'a [Cause] },
     Promoting { resource: &'a str, node: Option<&'a str> },
-    NotPromoted { resource: &'a str, has_failed: bool },
     Blocked { resource: &'a str, failure: Option<&'a Failure> },
     MultipleActive { resource: &'a str, nodes: &'a [String], is_managed: bool },
     ActionRepeats { resource: &'a str, notice: &'a Notice },
@@ -353,11 +352,7 @@ impl Finding<'_> {
                     .help("The recovery has not succeeded within two minutes. Find out what fails or takes so much time, and fix it.")
                     .command("quorate incident", None)
             }
-            Finding::NotAllowed { resource } => {
-                row(Act, Kind::ResourceStopped, of(resource), format!("{resource} cannot run on any node."))
-                    .help("Find out which constraint, node state or other resource prevents it.")
-                    .command("quorate explain", Some(resource))
-            }
+            Finding::NotAllowed { resource, runs, causes } => not_allowed(resource, runs, causes),
             Finding::Promoting { resource, node } => {
                 row(Wait, Kind::NotPromoted, of(resource), format!("{resource} has no promoted instance yet."))
                     .now(match node {
@@ -365,15 +360,6 @@ impl Finding<'_> {
                         None => "The cluster is starting its instances.".into(),
                     })
                     .help(NOTHING_YET)
-            }
-            Finding::NotPromoted { resource, has_failed } => {
-                let row = row(Act, Kind::NotPromoted, of(resource), format!("{resource} has no promoted instance."));
-                if has_failed {
-                    row.help(CLEAN_UP).command("crm resource cleanup", Some(resource))
-                } else {
-                    row.help("Check the promotion scores that its agent sets, and its constraints.")
-                        .command("quorate explain", Some(resource))
-                }
             }
             Finding::Blocked { resource, failure } => {
                 let cause = failure.map(|failure| format!(": {}", failure_clause(failure))).unwrap_or_default();
@@ -433,6 +419,60 @@ impl Finding<'_> {
     }
 }
 
+/// The problem of a resource that the plan leaves down or, if it `runs`, unpromoted. The advice is
+/// for the first of the `causes`.
+#[rustfmt::skip]
+fn not_allowed(resource: &str, runs: bool, causes: &[Cause]) -> Problem {
+    let (kind, text) = match (runs, causes.first()) {
+        (true, _) => (Kind::NotPromoted, format!("{resource} has no promoted instance.")),
+        (false, Some(Cause::Probe(node))) => (Kind::ResourceStopped, format!("{resource} waits for a probe on {node}.")),
+        (false, _) => (Kind::ResourceStopped, format!("{resource} cannot run on any node.")),
+    };
+    let row = Row(Problem { now: sentences(causes), ..row(Level::Act, kind, Subject::Resource(resource.into()), text).0 });
+    let explain = |problem: Problem| problem.command("quorate explain", Some(resource));
+    match causes.first() {
+        Some(Cause::Probe(node)) => row.help(format!("Run crm cluster start on {node}, or stop Corosync there.")),
+        Some(Cause::Stop(node) | Cause::Offline(node)) => row.help(format!("Run crm cluster start on {node}.")),
+        Some(Cause::Fencing(node)) => explain(row.help(format!("Make sure that {node} is fenced."))),
+        Some(Cause::Resource(other)) => row.help(format!("Find out what prevents {other}, and fix that."))
+            .command("quorate explain", Some(other)),
+        Some(Cause::Lock(node)) => row.help(format!("Run crm cluster start on {node}, or end the lock."))
+            .command(&format!("crm_resource --refresh --resource {} --node", base::text::shell_word(resource)), Some(node)),
+        Some(Cause::Failure(_)) => row.help(CLEAN_UP).command("crm resource cleanup", Some(resource)),
+        Some(Cause::Standby(node)) => row.help("End the standby of a node.").command("crm node online", Some(node)),
+        Some(Cause::Maintenance(node)) => row.help("End the maintenance mode of a node.").command("crm node ready", Some(node)),
+        _ if runs => explain(row.help("Check the promotion scores that its agent sets, and its constraints.")),
+        _ => explain(row.help("Find out which constraint, node state or other resource prevents it.")),
+    }
+}
+
+/// One sentence for each kind of the sorted `causes`.
+#[rustfmt::skip]
+pub(super) fn sentences(causes: &[Cause]) -> Option<String> {
+    let mut all: Vec<(&str, Vec<String>)> = Vec::new();
+    for cause in causes {
+        let (pattern, name) = match cause {
+            Cause::Probe(it) => ("It starts only after a probe on {}, where Corosync runs but Pacemaker has not joined.", it),
+            Cause::Stop(it) => ("It waits for a stop on {}, where Corosync runs but Pacemaker has not joined.", it),
+            Cause::Fencing(it) => ("It waits for the fencing of {}.", it),
+            Cause::Resource(it) => ("It waits for {}.", it),
+            Cause::Lock(it) => ("shutdown-lock ties it to {}.", it),
+            Cause::Failure(it) => ("Failures keep it off {}.", it),
+            Cause::Standby(it) => ("Standby keeps it off {}.", it),
+            Cause::Maintenance(it) => ("Maintenance mode keeps it off {}.", it),
+            Cause::Offline(it) => ("Pacemaker is not online on {}.", it),
+            Cause::PromotionScore(it) => ("Its agent allows no promotion on {}.", it),
+            Cause::Configuration => continue,
+        };
+        match all.last_mut().filter(|it| it.0 == pattern) {
+            Some((_, listed)) => listed.push(name.clone()),
+            None => all.push((pattern, vec![name.clone()])),
+        }
+    }
+    let all = Vec::from_iter(all.iter().map(|(pattern, listed)| pattern.replace("{}", &names(listed))));
+    (!all.is_empty()).then(|| all.join(" "))
+}
+
 /// A problem that still lacks its advice.
 pub(super) struct Row(Problem);
 
@@ -453,6 +493,7 @@ pub(super) fn row(level: Level, kind: Kind, subject: Subject, text: impl Into<St
         help: String::new(),
         command: None,
         unavailable: Vec::new(),
+        causes: Vec::new(),
         consequences: Vec::new(),
     })
 }

@@ -721,3 +721,85 @@ fn a_clock_that_is_ahead_hides_no_lasting_outage() {
     cluster.observed.outages.push(Outage { resource: "web".into(), since, last_event });
     assert_eq!(cluster.problems()[0].level, Level::Act);
 }
+
+/// The causes, the explanation and the advice of the problem that lists `id` as unavailable.
+fn obstacle(cluster: &Cluster, id: &str) -> (Vec<Cause>, String) {
+    let mut all = cluster.problems().into_iter();
+    let problem = all.find(|it| it.unavailable.iter().any(|it| it == id)).unwrap();
+    assert_eq!(problem.level, Level::Act);
+    (problem.causes.clone(), text(&[problem]))
+}
+
+/// `web` has crashed on n1, and was stopped later.
+fn once_failed(cluster: Cluster) -> Cluster {
+    let cluster = cluster.did(1, "web", "monitor", 7, "").did(1, "web", "stop", 0, "");
+    cluster.attribute(1, "fail-count-web#monitor_10000", "1")
+}
+
+fn standby(cluster: Cluster, node: usize) -> Cluster {
+    cluster.attribute(node, "standby", "on")
+}
+
+#[test]
+fn a_start_that_waits_for_a_probe_names_the_member_without_pacemaker() {
+    let cluster = Cluster { pending: Some((3, "down")), ..once_failed(web()) };
+    let (causes, said) = obstacle(&cluster, "web");
+    assert_eq!(causes, [Cause::Probe("n3".into())]);
+    assert!(said.contains("web waits for a probe on n3."), "{said}");
+    assert!(said.contains("Run crm cluster start on n3, or stop Corosync there."), "{said}");
+    assert!(!said.contains("clean") && !said.contains("failed"), "{said}");
+}
+
+#[test]
+fn an_old_failure_is_not_given_as_the_cause() {
+    let with_db = |constraint: &str| {
+        let db = primitive("db", &meta("db", "target-role", "Stopped"));
+        Cluster { constraints: constraint.into(), ..Cluster::new(primitive("web", "") + &db) }
+    };
+    let only_n3 = "<rsc_location id='l' rsc='web'><rule id='r' score='-INFINITY'><expression \
+                   id='e' attribute='#uname' operation='ne' value='n3'/></rule></rsc_location>";
+    let (n3, db) = (|| "n3".to_owned(), || Cause::Resource("db".into()));
+    for (cluster, cause) in [
+        (standby(with_db(only_n3), 3), Cause::Standby(n3())),
+        (with_db(only_n3).attribute(3, "maintenance", "true"), Cause::Maintenance(n3())),
+        (Cluster { offline: Some(3), ..with_db(only_n3) }, Cause::Offline(n3())),
+        (with_db(&only_n3.replace("n3", "n9")), Cause::Configuration),
+        (with_db("<rsc_order id='o1' first='db' then='web'/>"), db()),
+        (with_db("<rsc_colocation id='c' rsc='web' with-rsc='db' score='INFINITY'/>"), db()),
+    ] {
+        let (causes, said) = obstacle(&once_failed(cluster), "web");
+        assert_eq!(causes, [cause]);
+        assert!(!said.contains("clean") && !said.contains("failed"), "{said}");
+    }
+}
+
+#[test]
+fn the_failure_that_bans_a_node_is_named_with_the_other_obstacles() {
+    let cluster = once_failed(web().failed_start(2, "web", "no config"));
+    let (_, said) = obstacle(&standby(standby(cluster, 1), 3), "web");
+    let now = "after its start failed on n2. Standby keeps it off n1 and n3.";
+    assert!(said.contains(now) && said.contains("crm resource cleanup web"), "{said}");
+}
+
+#[test]
+fn a_missing_promotion_is_blamed_on_a_failure_only_if_that_bans_a_node() {
+    let started = || (1..=2).fold(Cluster::new(promotable("db")), |c, node| c.runs(node, "db"));
+    let recovered = started().did(3, "db", "monitor", 7, "").did(3, "db", "stop", 0, "");
+    let (causes, said) = obstacle(&recovered.runs(3, "db"), "db");
+    assert_eq!(causes, ["n1", "n2", "n3"].map(|it| Cause::PromotionScore(it.into())));
+    assert!(!said.contains("clean"), "{said}");
+    let (causes, said) = obstacle(&started().failed_start(3, "db", "x"), "db");
+    assert_eq!(causes[0], Cause::Failure("n3".into()));
+    assert!(said.contains("crm resource cleanup db"), "{said}");
+}
+
+#[test]
+fn a_start_that_waits_for_fencing_belongs_to_the_lost_node_once_that_needs_action() {
+    let mut cluster = Cluster { lost: Some(2), ..web() };
+    let now = cluster.problems().remove(1).now.unwrap();
+    assert!(now.ends_with("It waits for the fencing of n2."), "{now}");
+    let failed =
+        FenceEvent { target: "n2".into(), state: FenceState::Failed, ..FenceEvent::default() };
+    cluster.observed.fencing = vec![failed.clone(), failed];
+    assert_eq!(cluster.lines(), ["act node_lost:n2 n2 is lost. web is unavailable."]);
+}

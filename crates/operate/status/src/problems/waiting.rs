@@ -7,7 +7,7 @@ use scheduler::Plan;
 use scheduler::held::{Held, Pending};
 
 use super::services::Service;
-use super::{Kind, Level, Problem, Subject};
+use super::{Cause, Kind, Level, Problem, Subject};
 use crate::View;
 
 pub(super) fn add<'a>(
@@ -47,7 +47,8 @@ pub(super) fn add<'a>(
         }
         _ => None,
     };
-    for problem in problems.iter_mut().filter(|it| it.level == Level::Wait) {
+    let awaits_fencing = |it: &Problem| matches!(it.causes[..], [Cause::Fencing(_)]);
+    for problem in problems.iter_mut().filter(|it| it.level == Level::Wait && !awaits_fencing(it)) {
         if let Some((wait, now)) = wait_of(problem).zip(problem.now.as_mut()) {
             *now += &format!(" {wait}");
         }
