@@ -4,11 +4,11 @@ use std::fmt;
 use std::path::Path;
 
 use events::At;
+use status::alerts::ledger::Receiver;
 use status::problems::Level;
 use xml::Element;
 
 use crate::formats::Format;
-use crate::ledger::Receiver;
 use crate::mail::Mail;
 use crate::message::Message;
 use crate::settings::{Settings, key};

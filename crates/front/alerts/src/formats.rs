@@ -3,9 +3,9 @@
 use events::At;
 use http_client::Address;
 use serde_json::{Value, json};
+use status::alerts::ledger::{ProblemChanges, Reported, UNFINISHED};
 use status::problems::{Level, Problem};
 
-use crate::ledger::{ProblemChanges, Reported, UNFINISHED};
 use crate::message::{Content, Message, OpenProblem, for_chat};
 
 /// Alertmanager resolves a problem that is not repeated within this time. It exceeds the retries of

@@ -2,14 +2,13 @@
 //!
 //! `quorate alert add` writes an entry into the CIB's `alerts` section ([`config`]). On a cluster
 //! event, the executor runs the entry's alert program (Pacemaker's "alert agent"), which only wakes
-//! a background [`sender`]. The sender reads the incidents and the problem list, and the [`ledger`] decides what is
+//! a background [`sender`]. The sender reads the incidents and the problem list, and [`status::alerts`] decides what is
 //! new or resolved. The resulting [`message`] goes to a [`webhook`] or by [`mail`].
 
 mod command;
 mod config;
 mod formats;
 mod jobs;
-mod ledger;
 mod mail;
 mod message;
 #[cfg(test)]

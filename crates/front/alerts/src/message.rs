@@ -3,10 +3,9 @@
 use base::text::escape_line;
 use events::At;
 use serde_json::{Value, json};
+use status::alerts::ledger::{ProblemChanges, Reported};
 use status::incident::{FailureKind, Incident};
 use status::problems::{self, Problem};
-
-use crate::ledger::{ProblemChanges, Reported};
 
 pub struct Message {
     pub cluster: String,

@@ -8,9 +8,9 @@ use std::thread::JoinHandle;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use rustls::pki_types::PrivatePkcs8KeyDer;
 use rustls::{ServerConfig, ServerConnection, StreamOwned};
+use status::alerts::ledger::ProblemChanges;
 use status::problems::{Kind, Level, Problem, Subject};
 
-use crate::ledger::ProblemChanges;
 use crate::message::{Content, Message};
 use crate::settings::Settings;
 

@@ -8,7 +8,7 @@ use std::path::Path;
 use std::sync::mpsc;
 use std::thread::Scope;
 
-use crate::ledger::Ledger;
+use status::alerts::ledger::Ledger;
 
 pub struct Saved {
     ledger: Ledger,

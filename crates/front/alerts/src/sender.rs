@@ -2,21 +2,23 @@
 //! on what to send, and delivers it. It runs on each node while the controller does, because some
 //! problems, such as a failed link, run no alert program and show on only one node.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::ops::ControlFlow::{self, Break, Continue};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use admin::history::timeline;
 use admin::source::CibLocation;
-use events::{At, Draft, Event, EventData, Filter, Journal, JournalUpdate};
+use base::Time;
+use events::{At, Draft, EventData, Filter, Journal, JournalUpdate};
 use pacemaker_client::attrd::{Attrd, Update, Which};
 use programs::wait;
 use status::View;
+use status::alerts::ledger::{Claim, Decision, Ledger};
+use status::alerts::{AFTER_FAILURE, DELAY, Reading, Sender, Subscription};
 use status::incident::{self, Incident};
-use status::problems::{Kind, Level, OUTAGE_MAX_S, Problem};
+use status::problems::{Kind, Problem};
 
 use crate::config::{Alert, Entry, Name};
-use crate::ledger::{Claim, Decision, Due, Ledger};
 use crate::message::{Content, Message, OpenProblem};
 use crate::saved::Saved;
 use crate::trigger::Trigger;
@@ -24,24 +26,8 @@ use crate::undelivered::{Retry, Undelivered};
 
 /// The client name for connections to the cluster's daemons.
 const TOOL: &str = "quorate-alert";
-/// The wait after an event. The cluster solves most problems within this time.
-const DELAY: Duration = Duration::from_secs(10);
-/// The wait while the problems are still changing, or an incident is not over.
-const RECHECK: Duration = Duration::from_secs(2);
-/// After so many readings that differ, a message waits no longer.
-const RECHECKS_MAX: u32 = 3;
-/// The wait without an event, and after a message that could not be delivered.
-const IDLE: Duration = Duration::from_secs(60);
-const AFTER_FAILURE: Duration = Duration::from_secs(900);
 /// The least time between two repeats of the open problems. Each idle round has one.
 const REPEAT: Duration = Duration::from_secs(45);
-/// A problem that the cluster is solving is sent only if it lasts this long.
-const WAIT_LASTED: Duration = Duration::from_secs(60);
-/// An incident is sent this long after its first event, even if the cluster is still recovering.
-const UNFINISHED_MAX_MS: i64 = OUTAGE_MAX_S * 1000;
-/// Older incidents are not sent.
-const INCIDENT_AGE_MAX_MS: u64 = 3_600_000;
-const INCIDENTS_MAX: usize = 5;
 /// The time for a claim to reach the other nodes.
 const CLAIM_TIME: Duration = Duration::from_secs(1);
 const RETRY_DELAYS_S: [u64; 3] = [5, 30, 120];
@@ -49,16 +35,9 @@ const RETRY_DELAYS_S: [u64; 3] = [5, 30, 120];
 /// lost when it leaves.
 const COPIES: usize = 3;
 
-/// What a sender keeps from one reading to the next.
-#[derive(Default)]
-struct Sender {
-    /// When each problem was first seen, by its id and level.
-    seen: BTreeMap<(String, Level), Instant>,
-    rechecks: u32,
-    /// Whether the journals had no incident to send when they were last read, and no event followed.
-    is_journal_done: bool,
-    /// When a message could not be delivered, unless an event followed.
-    failed_at: Option<Instant>,
+struct Process {
+    core: Sender,
+    started: Instant,
     /// When the open problems were last repeated, and whether that succeeded.
     repeated: Option<(Instant, bool)>,
 }
@@ -78,7 +57,8 @@ pub fn run(name: &Name, trigger: &Trigger) {
 }
 
 fn serve(name: &Name, trigger: &Trigger, saved: &mut Saved) {
-    let (mut sender, mut due) = (Sender::default(), Instant::now() + DELAY);
+    let mut process =
+        Process { core: Sender::new(Time::ZERO), started: Instant::now(), repeated: None };
     let mut follower = Journal::local().follow(None).ok();
     let has_controller = || base::paths::EVENTS_SOCKET.path().exists();
     let had_controller = has_controller();
@@ -97,81 +77,76 @@ fn serve(name: &Name, trigger: &Trigger, saved: &mut Saved) {
         };
         if has_event || trigger.is_set() {
             trigger.clear();
-            (due, sender.is_journal_done) = (due.min(Instant::now() + DELAY), false);
-            sender.failed_at = None;
+            process.core.on_event(process.now());
         }
-        if Instant::now() >= due {
-            let next = sender.round(name, saved).unwrap_or_else(|why| {
-                record(name, &Err(why), &[]);
-                Some(AFTER_FAILURE)
-            });
-            let Some(wait) = next else { return };
-            due = Instant::now() + wait;
+        if process.now() >= process.core.next_deadline() {
+            match process.round(name, saved) {
+                Ok(Continue(())) => {}
+                Ok(Break(())) => return,
+                Err(why) => {
+                    record(name, &Err(why), &[]);
+                    process.core.retry_at(process.now() + AFTER_FAILURE);
+                }
+            }
         }
     }
     trigger.clear();
 }
 
-impl Sender {
-    /// Sends a message if one is due. Returns the time until the next round; `None` ends the sender.
-    fn round(&mut self, name: &Name, saved: &mut Saved) -> Result<Option<Duration>, String> {
+impl Process {
+    fn now(&self) -> Time {
+        Time::ZERO + self.started.elapsed()
+    }
+
+    /// Sends a message if one is due. `Break` ends the sender.
+    fn round(&mut self, name: &Name, saved: &mut Saved) -> Result<ControlFlow<()>, String> {
         // Reading fails while this node shuts down. That is not an error.
         let Ok((view, problems)) = admin::problems::read(&CibLocation::local(), TOOL) else {
             // It also fails while a daemon restarts, and the repeats must continue after that.
-            return Ok(self.repeated.filter(|it| it.0.elapsed() < AFTER_FAILURE).map(|_| DELAY));
+            self.core.retry_at(self.now() + DELAY);
+            let repeats = self.repeated.is_some_and(|it| it.0.elapsed() < AFTER_FAILURE);
+            return Ok(if repeats { Continue(()) } else { Break(()) });
         };
         let entries = Entry::all(&view.cib);
         let Some(entry) = entries.iter().find(|entry| entry.name().as_ref() == Ok(name)) else {
             saved.set(&Ledger::default());
-            return Ok(None);
+            return Ok(Break(()));
         };
-        let alert = entry.parse()?;
-        if self.note(&problems) {
-            return Ok(Some(RECHECK));
-        }
-        let is_busy = problems.iter().any(|problem| problem.level == Level::Wait);
-        let mut incidents = self.unsent_incidents(name, &alert, &view);
-        let now = At::now();
-        let is_ready = |it: &Incident| is_ready(it, is_busy, now);
-        let is_waiting = !incidents.iter().all(is_ready);
-        incidents.retain(is_ready);
-        complete(&mut incidents, &view, &problems);
-        // What an incident leaves behind goes into its message.
-        let is_selected = |it: &Problem| {
-            let seen = self.seen.get(&(it.id.clone(), it.level));
-            alert.levels.contains(&it.level)
-                && match it.level {
-                    Level::Act => true,
-                    Level::Wait => {
-                        !it.is_routine() && seen.is_some_and(|at| at.elapsed() >= WAIT_LASTED)
-                    }
-                    Level::Watch => !is_waiting,
-                }
+        let (alert, node) = (entry.parse()?, local_node(&view));
+        let subscription = Subscription {
+            name: &name.to_string(),
+            levels: &alert.levels,
+            incidents_since: alert.incidents_since,
+            receiver: alert.target.receiver(),
         };
+        let reading = Reading {
+            node: &node,
+            view: &view,
+            problems: &problems,
+            now: self.now(),
+            at: At::now(),
+        };
+        let journal = || timeline::read_masked(&Filter::default()).unwrap_or_default().events;
+        let Some(mut selection) = self.core.select(&subscription, &reading, journal) else {
+            return Ok(Continue(()));
+        };
+        complete(&mut selection.incidents, &view, &problems);
         let store = Store { attribute: format!("quorate-alert-{name}"), view: &view };
         // The attribute manager may be restarting, so retry.
-        let Ok(before) = store.read() else { return Ok(Some(DELAY)) };
-        let (receiver, node) = (alert.target.receiver(), local_node(&view));
-        let mut ledger = before.clone().restore(saved.get(), receiver);
-        ledger.take_over(receiver, |other| other == node || view.has_joined(other));
-        let due = Due { receiver, is_selected: &is_selected, incidents: &incidents };
-        let next = if is_waiting {
-            RECHECK
-        } else if is_busy {
-            DELAY
-        } else {
-            IDLE
+        let Ok(before) = store.read() else {
+            self.core.retry_at(self.now() + DELAY);
+            return Ok(Continue(()));
         };
-        self.failed_at.take_if(|at| at.elapsed() >= AFTER_FAILURE);
-        let decision = match self.failed_at {
-            Some(_) => Decision::Nothing,
-            None => ledger.decide(&problems, &due, &node, At::now().0),
-        };
+        let mut ledger = before.clone().restore(saved.get(), subscription.receiver);
+        // Reading the journals may have taken seconds.
+        let reading = Reading { now: self.now(), at: At::now(), ..reading };
+        let decision = self.core.decide(&subscription, &reading, &selection, &mut ledger);
         saved.set(&ledger);
         match decision {
             Decision::Send(claim) => {
-                let is_sent = send(name, &alert, &store, saved, ledger, &claim)?;
-                self.failed_at = (!is_sent).then(Instant::now);
+                if !send(name, &alert, &store, saved, ledger, &claim)? {
+                    self.core.on_undelivered(self.now());
+                }
             }
             Decision::Hold { until_ms } if ledger != before => {
                 store.write(&ledger)?;
@@ -187,7 +162,7 @@ impl Sender {
         if alert.target.needs_repeats() {
             self.repeat(name, &alert, &view, &saved.get(), &problems);
         }
-        Ok(Some(if self.failed_at.is_some() { IDLE } else { next }))
+        Ok(Continue(()))
     }
 
     /// Repeats the open problems. Every node does so without a claim: the receiver merges them.
@@ -213,57 +188,11 @@ impl Sender {
         // One event a minute would fill the journal.
         if before.is_none_or(|it| it.1) != result.is_ok() {
             record(name, &result, &[]);
-            self.failed_at.take_if(|_| result.is_ok());
+            if result.is_ok() {
+                self.core.on_reachable();
+            }
         }
     }
-
-    /// Returns whether to read the problems again before sending any: one may last only a moment.
-    fn note(&mut self, problems: &[Problem]) -> bool {
-        let now: BTreeSet<_> = problems.iter().map(|it| (it.id.clone(), it.level)).collect();
-        let has_new = now.iter().any(|it| it.1 == Level::Act && !self.seen.contains_key(it));
-        let before = std::mem::take(&mut self.seen);
-        let since =
-            |it| before.get(&it).copied().map_or((it.clone(), Instant::now()), |at| (it, at));
-        self.seen = now.into_iter().map(since).collect();
-        self.rechecks = if has_new && self.rechecks < RECHECKS_MAX { self.rechecks + 1 } else { 0 };
-        self.rechecks > 0
-    }
-
-    fn unsent_incidents(&mut self, name: &Name, alert: &Alert, view: &View) -> Vec<Incident> {
-        // A partition without quorum does not know what the other nodes did.
-        let is_wanted = view.sched.quorate && !self.is_journal_done;
-        let Some(since) = alert.incidents_since.filter(|_| is_wanted) else { return Vec::new() };
-        let events = timeline::read_masked(&Filter::default()).unwrap_or_default().events;
-        let mut unsent = unsent(&events, &name.to_string(), since, At::now());
-        self.is_journal_done = unsent.is_empty();
-        unsent.truncate(INCIDENTS_MAX);
-        unsent
-    }
-}
-
-/// Whether to send the incident now. `is_busy` means that the cluster is solving a problem.
-fn is_ready(incident: &Incident, is_busy: bool, now: At) -> bool {
-    let is_quiet = now.0 - incident.last_recorded.0 >= 1000;
-    !is_busy && incident.finished && is_quiet
-        || !(0..UNFINISHED_MAX_MS).contains(&(now.0 - incident.first_recorded.0))
-}
-
-/// The recent incidents that the alert has not reported, oldest first.
-fn unsent(events: &[Event], name: &str, since: At, now: At) -> Vec<Incident> {
-    let reported = events.iter().flat_map(|event| match &event.data {
-        EventData::Alert { alert, delivered: true, incidents, .. } if alert == name => {
-            &incidents[..]
-        }
-        _ => &[],
-    });
-    let reported: BTreeSet<String> = reported.map(ToString::to_string).collect();
-    let mut all = incident::all(events);
-    all.retain(|it| {
-        let is_recent = it.last_recorded.0.abs_diff(now.0) < INCIDENT_AGE_MAX_MS;
-        // The clock may have been set back since the alert was added.
-        is_recent && (it.last_recorded >= since || now < since) && !reported.contains(&it.id)
-    });
-    all
 }
 
 /// Adds to the latest incident what is still wrong.
@@ -422,15 +351,6 @@ impl Store<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn an_incident_is_sent_after_two_minutes_although_its_attempts_continue() {
-        let at = |seconds: i64| At(seconds * 1000);
-        let incident =
-            Incident { first_recorded: at(100), last_recorded: at(210), ..Incident::default() };
-        assert!(!is_ready(&incident, true, at(219)));
-        assert!(is_ready(&incident, true, at(220)));
-    }
 
     #[test]
     fn a_delivery_is_retried_after_5_30_and_120_seconds_or_as_the_receiver_asks() {

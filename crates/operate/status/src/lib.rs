@@ -17,6 +17,7 @@ use scheduler::text::{base_id, parse_op_key};
 use scheduler::{ClusterState, Input};
 use xml::Element;
 
+pub mod alerts;
 pub mod clock;
 pub mod coverage;
 pub mod document;

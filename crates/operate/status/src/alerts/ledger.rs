@@ -8,8 +8,9 @@
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 
 use serde::{Deserialize, Serialize};
-use status::incident::Incident;
-use status::problems::{Kind, Level, Problem};
+
+use crate::incident::Incident;
+use crate::problems::{Kind, Level, Problem};
 
 const INCIDENT: &str = "incident:";
 /// Precedes the id of an incident that a pager got before it was over.
@@ -388,7 +389,7 @@ impl Ledger {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::mocks::problem;
+    use crate::problems::Subject;
 
     const ACT: &[Level] = &[Level::Act];
 
@@ -407,6 +408,11 @@ mod tests {
             };
             self.decide(problems, &due, node, now_ms)
         }
+    }
+
+    fn problem(level: Level, kind: Kind, subject: &str) -> Problem {
+        let about = Problem::note(kind, "").about(Subject::Resource(subject.into()));
+        Problem { level, since: Some(1), ..about }
     }
 
     fn stopped(level: Level, resource: &str) -> Problem {
