@@ -19,6 +19,9 @@ use crate::envelope;
 pub const DISCARDED_ATTRIBUTE: &str = "#discarded-configuration";
 /// The DC adds this attribute to its reply to a ping while a join may replace the sender's CIB.
 pub const JOIN_PENDING: &str = "join-pending";
+/// A controller adds this attribute to its reply to `node-info` while another node may have a newer
+/// configuration.
+pub const MAY_BE_OUTDATED: &str = "may-be-outdated";
 
 /// The key in the local engine's cmap that names the DC while it does not respond.
 pub const SILENT_DC_KEY: &str = "quorate.silent_dc";
@@ -66,6 +69,8 @@ pub struct NodeInfo {
     pub is_remote: bool,
     /// Whether the partition has quorum.
     pub has_quorum: bool,
+    /// See [`MAY_BE_OUTDATED`]. It is about the local node.
+    pub may_be_outdated: bool,
 }
 
 /// A connection to the local controller.
@@ -237,6 +242,7 @@ impl Controld {
             state: own("crmd"),
             is_remote: is_set("remote_node"),
             has_quorum: is_set("have-quorum"),
+            may_be_outdated: is_set(MAY_BE_OUTDATED),
         })
     }
 

@@ -312,7 +312,7 @@ impl Source {
                     Ok(output) => {
                         // Agents write often, and some parse the tools' error output.
                         if env_var("OCF_RESOURCE_INSTANCE").is_none() {
-                            quorum::warn_if_missing(live, is_local, op, &request);
+                            quorum::warn_if_at_risk(live, is_local, op, &request);
                         }
                         Reply { rc: ResultCode::OK, output }
                     }

@@ -246,12 +246,20 @@ impl Controller {
         self.respond(message, data);
     }
 
+    /// Whether another node may have a newer configuration. The next join keeps only one of them.
+    pub fn may_have_outdated_cib(&self) -> bool {
+        !self.join.has_current_cib() && self.setup.n_configured != Some(1)
+    }
+
     fn on_node_info(&mut self, message: &Element) {
         let id = message.get("id").and_then(|id| id.parse::<u32>().ok()).filter(|id| *id != 0);
         let name = message.get("uname").map(str::to_owned);
         let mut data = Element::new("node")
             .with("crm_subsystem", "crmd")
             .with("have-quorum", if self.quorum.is_quorate { "true" } else { "false" });
+        if self.may_have_outdated_cib() {
+            data.set(pacemaker_client::controld::MAY_BE_OUTDATED, "true");
+        }
         let remote =
             name.as_deref().filter(|name| id.is_none() && self.operations().is_remote_node(name));
         if let Some(name) = remote {

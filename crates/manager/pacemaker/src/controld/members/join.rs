@@ -97,6 +97,10 @@ impl Join {
             && now.since(self.quorum_changed_at) < START_WAIT
     }
 
+    pub fn has_current_cib(&self) -> bool {
+        self.quorum_history.is_current()
+    }
+
     pub fn became_dc(&mut self) {
         self.has_joined = true;
     }

@@ -158,9 +158,14 @@ impl QuorumHistory {
 
     /// On the DC: says in an offer that its CIB has all acknowledged changes, if that is known.
     pub fn write_offer(&self, offer: &mut Element) {
-        if self.is_member && self.is_proven {
+        if self.is_current() {
             self.record.write_to(offer);
         }
+    }
+
+    /// Whether this node's CIB is known to have all acknowledged changes.
+    pub fn is_current(&self) -> bool {
+        self.is_member && self.is_proven
     }
 
     /// Whether the offer shows that the DC's CIB will replace this node's, which has this epoch.
