@@ -212,10 +212,7 @@ impl Scheduler {
         if had_timeout && let Some(mut changed) = last_change {
             // The time is that of the action's beginning. A long action would expire as it fails,
             // before the DC has counted the failure.
-            if entry.interval == 0
-                && entry.rc != entry.expected
-                && self.cluster.feature_set.is_some()
-            {
+            if entry.rc != entry.expected && self.cluster.feature_set.is_some() {
                 changed =
                     changed.saturating_add(entry.recorded().exec_ms().unwrap_or(0).max(0) / 1000);
             }

@@ -15,7 +15,7 @@ use super::context::{AttributeFlags, Context};
 use super::outbox::CibCall;
 
 /// Smaller differences, in seconds, do not count as a step.
-const TOLERANCE: i64 = 5;
+pub(super) const TOLERANCE: i64 = 5;
 
 const LAST_FAILURE: &str = "last-failure-";
 

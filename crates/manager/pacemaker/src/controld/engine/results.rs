@@ -206,6 +206,7 @@ impl EngineHandler<'_> {
         }
         // An operation that was not attempted (`INVALID`) does not count as a failure.
         if record.status != status::INVALID && record.is_failure() {
+            self.engine.uncounted.note_processed(node, op, self.cx.now);
             self.count_failure(node, &record, ignores);
         }
     }

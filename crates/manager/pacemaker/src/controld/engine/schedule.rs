@@ -97,7 +97,7 @@ impl EngineHandler<'_> {
         if must_stop {
             force_option(&mut cib, ::cib::settings::NO_QUORUM_POLICY.name(), "stop");
         }
-        self.engine.uncounted.keep_stops_unexpired(&mut cib, self.cx.now.unix_seconds);
+        self.engine.uncounted.keep_unexpired(&mut cib, self.cx.now);
         cib.set("dc-uuid", self.cx.own_uuid());
         cib.set("have-quorum", if self.cx.quorum.is_quorate { "1" } else { "0" });
         force_option(

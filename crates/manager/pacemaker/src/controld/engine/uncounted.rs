@@ -3,19 +3,46 @@
 //! The DC counts a failure when it sees its history entry. During an election or a join it does
 //! not, and the history that nodes send for a join must not count again. So every controller keeps
 //! the failures that it has not seen counted, in case it plans the next transition.
+//!
+//! The next plan is often made before the count is in the CIB. A failure that looks old, as under a
+//! DC whose clock is ahead, must not expire in that plan.
 
 use std::collections::BTreeMap;
 
+use base::{Now, Time};
 use cib::history::Entry;
 use cib::patch;
 use xml::Element;
 
+use crate::controld::clock::TOLERANCE;
 use crate::controld::transition::diff::{self, Reaction};
 
-/// History entries by the node's id and the operation's part of the attribute names,
-/// `RESOURCE#TASK_INTERVAL`.
 #[derive(Debug, Default)]
-pub(super) struct UncountedFailures(BTreeMap<(String, String), Element>);
+pub(super) struct UncountedFailures {
+    /// History entries by the node's id and the operation's part of the attribute names,
+    /// `RESOURCE#TASK_INTERVAL`.
+    missed: BTreeMap<(String, String), Element>,
+    /// The failures that looked old when this DC processed them, with that time. By the node's id
+    /// and the operation's key.
+    late: BTreeMap<(String, String), (Element, Time)>,
+}
+
+fn is_same(entry: &Element, op: &Element, names: &[&str]) -> bool {
+    names.iter().all(|name| entry.get(name) == op.get(name))
+}
+
+/// Lets an operation end at this time.
+fn prolong(cib: &mut Element, node: &str, op: &Element, end: i64) {
+    let state = cib.child_mut("status").and_then(|it| it.child_with_id_mut("node_state", node));
+    let Some((state, began)) = state.zip(Entry(op).changed()) else { return };
+    let lasted_ms = end.saturating_sub(began).max(0).saturating_mul(1000).to_string();
+    state.for_each_mut(&mut |entry| {
+        let same = ["operation_key", "transition-magic", "last-rc-change"];
+        if entry.name() == "lrm_rsc_op" && is_same(entry, op, &same) {
+            entry.set("exec-time", &lasted_ms);
+        }
+    });
+}
 
 impl UncountedFailures {
     /// Adds the new failures in a patch that the transition engine does not process.
@@ -28,7 +55,7 @@ impl UncountedFailures {
                 && op.get("crm-debug-origin") != Some("build_active_RAs")
                 && let (Some(task), Some(interval)) = (op.get("operation"), op.get("interval"))
             {
-                self.0.insert((node, format!("{rsc}#{task}_{interval}")), op);
+                self.missed.insert((node, format!("{rsc}#{task}_{interval}")), op);
             }
         }
     }
@@ -36,7 +63,7 @@ impl UncountedFailures {
     /// Removes the failures whose attributes a patch sets.
     pub(super) fn note_counts(&mut self, diff: &Element) {
         for change in patch::changes(diff) {
-            if self.0.is_empty() {
+            if self.missed.is_empty() {
                 return;
             }
             let Some(node) = diff::node_of(change.path) else { continue };
@@ -44,43 +71,53 @@ impl UncountedFailures {
             for name in pairs.filter_map(|pair| pair.get("name")) {
                 let prefixes = ["fail-count-", "last-failure-"];
                 if let Some(operation) = prefixes.iter().find_map(|it| name.strip_prefix(it)) {
-                    self.0.remove(&(node.clone(), operation.to_owned()));
+                    self.missed.remove(&(node.clone(), operation.to_owned()));
                 }
             }
         }
     }
 
+    /// Call it for each failure that the transition engine processes.
+    pub(super) fn note_processed(&mut self, node: &str, op: &Element, now: Now) {
+        let exec_s = Entry(op).exec_ms().unwrap_or(0) / 1000;
+        let end = Entry(op).changed().map(|began| began.saturating_add(exec_s));
+        if end.is_some_and(|end| now.unix_seconds.saturating_sub(end) > TOLERANCE)
+            && let Some(key) = op.get("operation_key")
+        {
+            self.late.insert((node.to_owned(), key.to_owned()), (op.clone(), now.mono));
+        }
+    }
+
     /// Removes the failures that are no longer in the CIB, for example after a cleanup.
     pub(super) fn retain_recorded(&mut self, cib: &Element) {
-        self.0.retain(|(node, _), op| {
+        let is_recorded = |node: &str, op: &Element, same: &[&str]| {
             let states = cib.child("status").into_iter().flat_map(Element::children);
             let mut entries =
                 states.filter(|state| state.id() == Some(node)).flat_map(Element::descendants);
-            let same = ["id", "call-id", "transition-magic"];
-            entries.any(|entry| same.iter().all(|name| entry.get(name) == op.get(name)))
-        });
+            entries.any(|entry| is_same(entry, op, same))
+        };
+        let same = ["id", "call-id", "transition-magic"];
+        self.missed.retain(|(node, _), op| is_recorded(node, op, &same));
+        self.late.retain(|(node, _), (op, _)| is_recorded(node, op, &same[1..]));
     }
 
-    /// Lets the failed stops end `now` in the scheduler's input. After a long election they would
-    /// otherwise expire before they are counted, and their resources would count as running.
-    pub(super) fn keep_stops_unexpired(&self, cib: &mut Element, now: i64) {
-        for ((node, _), op) in self.0.iter().filter(|it| it.1.get("operation") == Some("stop")) {
-            let state =
-                cib.child_mut("status").and_then(|it| it.child_with_id_mut("node_state", node));
-            let Some((state, began)) = state.zip(Entry(op).changed()) else { continue };
-            let lasted_ms = now.saturating_sub(began).max(0).saturating_mul(1000).to_string();
-            state.for_each_mut(&mut |entry| {
-                let same = ["operation_key", "transition-magic"];
-                if same.iter().all(|name| entry.has(name) && entry.get(name) == op.get(name)) {
-                    entry.set("exec-time", &lasted_ms);
-                }
-            });
+    /// In the scheduler's input, lets the late failures end when they were processed, and the missed
+    /// stops `now`. After a long election these would otherwise expire before they are counted, and
+    /// their resources would count as running.
+    pub(super) fn keep_unexpired(&self, cib: &mut Element, now: Now) {
+        for ((node, _), (op, at)) in &self.late {
+            let age = now.mono.since(*at).as_secs();
+            prolong(cib, node, op, now.unix_seconds.saturating_sub_unsigned(age));
+        }
+        for ((node, _), op) in self.missed.iter().filter(|it| it.1.get("operation") == Some("stop"))
+        {
+            prolong(cib, node, op, now.unix_seconds);
         }
     }
 
     /// Takes each failure with its node's id.
     pub(super) fn take(&mut self) -> impl Iterator<Item = (String, Element)> + use<> {
-        std::mem::take(&mut self.0).into_iter().map(|((node, _), op)| (node, op))
+        std::mem::take(&mut self.missed).into_iter().map(|((node, _), op)| (node, op))
     }
 }
 
@@ -99,8 +136,9 @@ mod tests {
         ))
         .unwrap();
         let key = ("2".to_owned(), "a#stop_0".to_owned());
-        UncountedFailures([(key, xml::parse(op).unwrap())].into())
-            .keep_stops_unexpired(&mut cib, 190);
+        let missed = [(key, xml::parse(op).unwrap())].into();
+        UncountedFailures { missed, ..UncountedFailures::default() }
+            .keep_unexpired(&mut cib, Now { mono: Time::ZERO, unix_seconds: 190 });
         let entries = cib.descendants().filter(|it| it.name() == "lrm_rsc_op");
         assert_eq!(
             Vec::from_iter(entries.map(|it| Entry(it).exec_ms())),
