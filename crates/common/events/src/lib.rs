@@ -36,7 +36,7 @@ pub use exchange::Collection;
 pub use filter::Filter;
 pub use follow::{Follower, JournalUpdate};
 pub use id::{Clock, EventId, InvalidId};
-pub use record::{Record, kind_of};
+pub use record::{Record, kind_of, merge};
 pub use store::{Journal, Writer};
 pub use submit::{Inbox, append, submit};
 pub use text::NAMED_MAX;

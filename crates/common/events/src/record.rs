@@ -87,7 +87,7 @@ impl Repeats {
 }
 
 /// Sorts the records of any number of journals into causal order, and lists each fact once.
-pub(crate) fn merge(mut records: Vec<Record>) -> Vec<Event> {
+pub fn merge(mut records: Vec<Record>) -> Vec<Event> {
     // An effect has a greater id than its cause.
     records.sort_unstable_by_key(|record| record.event.id);
     records.dedup_by_key(|record| record.event.id);

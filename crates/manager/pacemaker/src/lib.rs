@@ -9,7 +9,7 @@ pub mod daemon;
 pub mod execd;
 pub mod fenced;
 mod flight;
-mod journal;
+pub mod journal;
 mod logging;
 pub mod pacemakerd;
 mod readiness;
