@@ -6,6 +6,7 @@
 //! and the `judge` compares what the cores do with the `facts`. A `driver` adds jobs or slow
 //! agents. A host is identified by its index, usually called `at`; host 0 is named `n1`.
 
+mod alerts;
 mod availability;
 mod behaviours;
 mod changes;
@@ -36,6 +37,7 @@ mod report;
 mod run;
 mod sbd;
 mod slow_agents;
+mod status_rules;
 mod tcp;
 mod voter;
 mod watch;

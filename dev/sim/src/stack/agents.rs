@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use agents::builtin::HEALTH_CHECK;
 use agents::exit_status::{ExecStatus, ocf};
 use agents::{Call, Outcome, systemd};
 use base::Time;
@@ -48,6 +49,9 @@ pub(crate) struct Running {
     is_promoted: bool,
     /// The resources that have crashed, and on which only their recurring monitor has run since.
     crashed: BTreeSet<String>,
+    /// The unit of each health check. A check has no process, and the cluster does not probe it.
+    /// So one that a dead engine has left counts only until its unit is stopped.
+    checks: BTreeMap<String, String>,
     /// The units that were started by hand. The cluster is not to blame for them, so they are not
     /// among `resources`. The value says whether a monitor has found the unit.
     copies: BTreeMap<String, bool>,
@@ -234,9 +238,15 @@ impl Running {
         let rc = match call.action.as_str() {
             "start" | "migrate_from" => {
                 self.start(&call.resource);
+                let unit = call
+                    .params
+                    .get("CRM_meta_container")
+                    .filter(|_| call.agent.kind == HEALTH_CHECK);
+                self.checks.extend(unit.map(|unit| (call.resource.clone(), unit.clone())));
                 ocf::OK
             }
             "stop" => {
+                self.resources.retain(|id| self.checks.get(id) != Some(&call.resource));
                 if self.resources.remove(&call.resource) {
                     *self.stops.entry(call.resource.clone()).or_default() += 1;
                 }

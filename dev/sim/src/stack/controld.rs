@@ -11,6 +11,7 @@ use pacemaker::controld::core::{Controller, Input, Setup};
 use pacemaker::controld::fencing::FencerReply;
 use pacemaker::controld::output::{Output, Service};
 use pacemaker::controld::transition::throttle::Sample;
+use pacemaker::journal::drafts;
 use pacemaker::pacemakerd::Daemon as Child;
 use pacemaker_client::cib::calls::{Calls, Event, read_event};
 use pacemaker_client::cib::{Op, Request, call};
@@ -105,6 +106,7 @@ impl Host {
                 suspect: None,
             });
         }
+        self.start_journal(env);
         self.controld_input(env, Input::Start);
     }
 
@@ -244,6 +246,7 @@ impl Host {
                         self.name
                     ));
                 }
+                self.stop_journal(env);
                 self.flush_controld(env.now);
                 self.exit_code = Some(code);
                 self.die(env, Daemon::Controld);
@@ -314,6 +317,7 @@ impl Host {
 
     /// Sends a command as the client library does.
     fn send_controld_to_fencer(&mut self, env: &mut Env<'_>, tag: u64, mut command: Element) {
+        self.record(env, drafts::fencing_request(&command));
         let Some(side) = self.controld() else { return };
         let Some(calls) = &mut side.fencer_calls else {
             // 8 is the execution status "not connected".
@@ -331,6 +335,7 @@ impl Host {
 
     pub(crate) fn on_controld_fencer_event(&mut self, env: &mut Env<'_>, event: &Element) {
         if event.get("t") == Some("st_notify") {
+            self.record(env, drafts::fencing_result(event));
             return self.controld_input(env, Input::FencerNotification(event));
         }
         if event.name() != "st-reply" && !event.has("op-status") {
@@ -391,6 +396,7 @@ impl Host {
         let Some(side) = self.controld() else { return };
         let events = super::apply_to_group(&mut side.core.group, now, event);
         for (at, event) in events.iter().enumerate() {
+            self.observe(env, |it, group| it.on_group(group, event));
             if matches!(event, GroupEvent::Peer(_)) {
                 let left = group::leaving(&events[at..]);
                 self.feed_controld(env, Input::GroupLeaving(&left));
@@ -404,6 +410,7 @@ impl Host {
 
     pub(crate) fn on_controld_quorum(&mut self, env: &mut Env<'_>, event: EngineEvent) {
         if let EngineEvent::Quorum { quorate, ring, members } = event {
+            self.observe(env, |it, group| it.on_quorum(group, quorate, ring, &members));
             self.controld_input(env, Input::Quorum { quorate, ring, members: &members });
         }
     }
@@ -419,7 +426,9 @@ impl Host {
                     );
                 }
             }
-            Event::Diff { rc, patch: Some(patch), .. } if rc.is_ok() => {
+            Event::Diff { rc, op, patch: Some(patch), .. } if rc.is_ok() => {
+                let is_replacement = Op::parse(&op) == Some(Op::Replace);
+                self.observe(env, |it, group| it.on_patch(group, &patch, is_replacement));
                 self.controld_input(env, Input::CibChanged(&patch));
             }
             Event::Refresh { sections } => {

@@ -199,6 +199,7 @@ pub(crate) struct Host {
     /// `None` while Pacemaker is not running.
     pub(crate) daemons: Option<Daemons>,
     pub(crate) running: Running,
+    pub(crate) journal: super::journal::Journal,
     /// It does nothing before this time.
     pub(crate) frozen_until: Time,
     /// The earliest timer of all daemons. Cached, because every event asks every host for it.
@@ -279,6 +280,7 @@ impl Host {
             started: Vec::new(),
             failed_stops: 0,
             acknowledged: Vec::new(),
+            journal: Default::default(),
             patch_replies: BTreeMap::new(),
             remote_requests: Vec::new(),
         }
@@ -418,6 +420,7 @@ impl Host {
     /// Cuts the power. Pending disk writes are lost.
     pub(crate) fn crash(&mut self) {
         self.running = Running::default();
+        self.journal.was_reset = true;
         self.end_daemons();
     }
 
@@ -861,6 +864,7 @@ impl Host {
         for line in &answer.summary {
             self.log(env, format!("plan {}: {line}", self.plans));
         }
+        self.record_decision(env, answer.decision, answer.transition);
         let mut reply = answer.reply;
         reply.set("crm-tgraph-in", "none");
         self.put(env, Port::FromScheduler, Queued::Xml(reply));

@@ -15,7 +15,7 @@ pub(crate) mod admin;
 pub(crate) mod agents;
 mod attrd;
 pub(crate) mod check;
-mod clock;
+pub(crate) mod clock;
 #[cfg(test)]
 mod connections;
 mod controld;
@@ -25,6 +25,7 @@ mod execd;
 pub(crate) mod fenced;
 pub(crate) mod host;
 mod invariants;
+pub(crate) mod journal;
 pub(crate) mod power;
 mod progress;
 pub(crate) mod remotes;

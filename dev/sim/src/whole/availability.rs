@@ -5,22 +5,20 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use base::Time;
-use status::problems::{Kind, Level, headline};
 
 use super::cluster::Cluster;
-use super::commands::{Setting, TURN_TIMEOUT_S, is_unmanaged};
+use super::commands::is_unmanaged;
 use super::coverage::{Exception, Rare};
 use super::delays::{limit, recovery_time};
 use super::entitlement::Entitlement;
-use super::facts::{Claim, Facts, Nodes, claim, membership_time, names};
+use super::facts::{Claim, Facts, Nodes, claim, membership_time, names, ring_of};
 use super::goals::{Goal, Need};
-use super::mix::{SERVICE, seconds};
-use super::obstacles::{configuration, obstacles, places};
+use super::mix::seconds;
+use super::obstacles::{Obstacle, configuration, obstacles, places};
 use super::past::Past;
-use super::report::status;
+use super::status_rules::StatusRules;
 use crate::rule::Rule;
 
-const STATUS_INTERVAL: Duration = seconds(10);
 /// After the deadline, the rules about the status need this long to fail.
 pub(super) const STATUS_TIME: Duration = seconds(22);
 
@@ -39,8 +37,7 @@ pub(super) struct Availability {
     met_at: BTreeMap<Goal, Time>,
     /// Whether `ServiceDown` is in force: the deadline has passed, and nothing prevents some goal.
     pub is_due: bool,
-    /// The problems that each node's status has last shown, and when.
-    statuses: BTreeMap<usize, (Time, Vec<status::problems::Problem>)>,
+    status: StatusRules,
 }
 
 /// The sets of nodes of which one must provide the services.
@@ -59,7 +56,7 @@ impl Availability {
             owed_since: BTreeMap::new(),
             met_at: BTreeMap::new(),
             is_due: false,
-            statuses: BTreeMap::new(),
+            status: StatusRules::default(),
         }
     }
 
@@ -132,17 +129,21 @@ impl Availability {
                         .into_iter()
                         .for_each(|it| _ = cluster.found.excuses(it, true));
                 }
-                if matches!(goal, Goal::Runs(..)) {
-                    self.check_status(cluster, goal.id());
+                if !matches!(goal, Goal::Instance(_)) {
+                    self.status.check(cluster, goal.id(), &|cluster, at| {
+                        let ring = ring_of(cluster, at);
+                        let mut all = obstacles(cluster, past, &ring, goal);
+                        let lacks_quorum = ring.iter().any(|it| !cluster.is_quorate(*it));
+                        all.extend(lacks_quorum.then_some(Obstacle::NoQuorum));
+                        all
+                    });
                 }
             }
             count_sick_host(cluster, past, goal);
         }
         cluster.found.applies(Rule::ServiceDown, self.is_due);
         cluster.found.applies(Rule::ExclusionHarms, !facts.excluded.is_empty());
-        if !cluster.has_jobs {
-            self.check_job(cluster, from);
-        }
+        self.status.on_round(cluster, facts, &self.goals, from);
     }
 
     /// Call it in each round in which a ring is calm.
@@ -162,61 +163,6 @@ impl Availability {
                 let what = format!("{id} runs on n{} without {leader}", at + 1);
                 cluster.found.lasts(Rule::ColocationBroken, Time::ZERO, seconds(15), what);
             }
-        }
-    }
-
-    fn read_status(&mut self, cluster: &mut Cluster, at: usize) -> &[status::problems::Problem] {
-        let (now, known) = (cluster.now(), self.statuses.entry(at).or_default());
-        if now.since(known.0) >= STATUS_INTERVAL {
-            *known = (now, status(cluster, at).unwrap_or_default());
-        }
-        &known.1
-    }
-
-    fn check_status(&mut self, cluster: &mut Cluster, service: &str) {
-        for at in cluster.all() {
-            let cib = configuration(cluster, at);
-            if !cluster.responds(at) || service == SERVICE && Setting::Disabled.is_on(cib) {
-                continue;
-            }
-            // No monitor runs then, and the status says so.
-            let is_unwatched = cluster.all().any(|it| is_unmanaged(cib, service, it));
-            cluster.found.reach(Rare::StatusChecked, true);
-            let problems = self.read_status(cluster, at);
-            let reassures = match problems.first().map(|it| it.level) {
-                Some(Level::Act) => false,
-                Some(Level::Watch) => {
-                    !is_unwatched
-                        && problems.iter().all(|it| !it.unavailable.iter().any(|id| id == service))
-                }
-                Some(Level::Wait) | None => true,
-            };
-            if reassures {
-                let what = format!(
-                    "{service} stays down, and n{} advises nothing: \"{}\"",
-                    at + 1,
-                    headline(problems)
-                );
-                cluster.found.lasts(Rule::StatusUntrue, Time::ZERO, STATUS_INTERVAL * 2, what);
-            }
-        }
-    }
-
-    fn check_job(&mut self, cluster: &mut Cluster, disturbed: Time) {
-        let has_job =
-            |at: &usize| cluster.responds(*at) && Setting::Turn.is_on(configuration(cluster, *at));
-        let Some(at) = cluster.all().find(has_job) else { return };
-        let is_reported =
-            self.read_status(cluster, at).iter().any(|it| it.kind == Kind::PlannedWorkStuck);
-        cluster.found.reach(Rare::JobOverdue, is_reported);
-        if !is_reported {
-            let limit = seconds(TURN_TIMEOUT_S) * 3 + STATUS_INTERVAL * 2;
-            cluster.found.lasts(
-                Rule::JobStuck,
-                disturbed,
-                limit,
-                format!("n{} does not report the turn as stuck", at + 1),
-            );
         }
     }
 }

@@ -77,6 +77,8 @@ pub(super) enum Event {
     Acknowledged(u64),
     /// An administrator has changed a setting in its CIB.
     SettingChanged,
+    /// Which one, and to which value.
+    Sets(super::commands::Setting, bool),
     Scheduled,
     /// A job does something that may stop or move a service.
     JobActs,

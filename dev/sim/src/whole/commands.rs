@@ -66,7 +66,7 @@ impl Setting {
     pub fn set(self, cluster: &mut Cluster, on: bool) {
         let Some(at) = terminal(cluster) else { return };
         cluster.log(format_args!("n{}: the administrator sets {self:?} to {on}", at + 1));
-        cluster.events.push((at, Event::SettingChanged));
+        cluster.events.extend([(at, Event::SettingChanged), (at, Event::Sets(self, on))]);
         let of_service = |kind, name, value: &str| {
             let set = pairs(kind, &format!("{SERVICE}-{kind}"), &[(name, value)]);
             (Op::Modify, "resources", element("primitive", &[("id", SERVICE)]).with_child(set))

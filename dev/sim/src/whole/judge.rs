@@ -280,9 +280,8 @@ impl Judge {
                 Event::Acknowledged(client) => {
                     self.changes.on_acknowledged(cluster, at, client);
                 }
-                Event::SettingChanged => {
-                    self.changes.on_setting(cluster, at);
-                }
+                Event::Sets(setting, on) => self.changes.on_setting(cluster, at, setting, on),
+                Event::SettingChanged => {}
                 Event::PacemakerStarted | Event::Booted => {
                     let nodes = match event {
                         Event::Booted => &mut self.booted,

@@ -1,10 +1,11 @@
-//! `quorate status` on a simulated node.
+//! `quorate status` and `quorate timeline` on a simulated node.
 
 use base::NodeId;
 use corosync_client::votequorum::{FLAG_QDEVICE_CAST_VOTE, Info};
+use events::recorder::Input;
 use pacemaker_client::fenced::options;
 use status::problems::{Observed, Problem, Votes, Witness, problems};
-use status::{FenceEvent, View};
+use status::{FenceEvent, Live, View, incident};
 use xml::Element;
 
 use super::cluster::Cluster;
@@ -27,6 +28,11 @@ pub(super) fn votes(cluster: &mut Cluster, at: usize) -> Option<Votes> {
 }
 
 pub(super) fn status(cluster: &mut Cluster, at: usize) -> Option<Vec<Problem>> {
+    read(cluster, at).map(|it| it.1)
+}
+
+/// Mirrors `admin::problems::read`. Links, readiness and the DC's notice of a delay are missing.
+pub(super) fn read(cluster: &mut Cluster, at: usize) -> Option<(View, Vec<Problem>)> {
     let (own, ring) = (cluster.votes(at, NodeId(0))?, ring_of(cluster, at));
     let name = |at: usize| format!("n{}", at + 1);
     let witness = cluster.mix.has_witness().then(|| {
@@ -40,20 +46,63 @@ pub(super) fn status(cluster: &mut Cluster, at: usize) -> Option<Vec<Problem>> {
             ..Witness::default()
         }
     });
-    let observed = Observed {
+    let mut observed = Observed {
         node: Some(name(at)),
         votes: Some(votes_of(&own, cluster.is_quorate(at))),
         witness,
-        fencing: cluster.with_host(at, fencing_history),
         sick: cluster.verdicts(at).iter().map(|it| it.named(|id| format!("n{id}"))).collect(),
         silent_dc: cluster.machines[at].keys.silent_dc.clone(),
         silent_nodes: cluster.machines[at].keys.silent_nodes.clone(),
         absent: (0..cluster.mix.nodes).filter(|it| !ring.contains(it)).map(name).collect(),
         ..Observed::default()
     };
+    let live = Live {
+        pacemakerd: None,
+        node: Some(name(at)),
+        fencing: Ok(cluster.with_host(at, fencing_history)),
+        retry_notice: None,
+        retry_reason: None,
+    };
     let host = &cluster.hosts[at];
-    let view = View::new(host.document()?.clone(), host.clock.at(cluster.now()).unix_seconds, None);
-    Some(problems(Some(&view), &observed))
+    let view =
+        View::new(host.document()?.clone(), host.clock.at(cluster.now()).unix_seconds, Some(live));
+    let mut found = problems(Some(&view), &observed);
+    if !observed.absent.is_empty() || found.iter().any(Problem::awaits_recovery) {
+        let incidents = incident::all(&timeline(cluster, at));
+        (observed.lost, observed.outages) =
+            (incident::lost_nodes(&incidents), incident::outages(&incidents));
+        found = problems(Some(&view), &observed);
+    }
+    Some((view, found))
+}
+
+/// The events in the journals that a node can read.
+pub(super) fn timeline(cluster: &Cluster, at: usize) -> Vec<events::Event> {
+    let (mut records, mut ids) = (Vec::new(), std::collections::BTreeSet::new());
+    for host in ring_of(cluster, at).into_iter().filter(|it| cluster.responds(*it)) {
+        let all = cluster.hosts[host].journal.records.iter();
+        records.extend(all.filter(|it| ids.insert(it.event.id)).cloned());
+    }
+    events::merge(records)
+}
+
+/// Does the work of the recorders' process group. A frozen node gets its messages, too.
+pub(super) fn exchange_records(cluster: &mut Cluster) {
+    for at in cluster.all() {
+        if !cluster.responds(at) {
+            continue;
+        }
+        let mut members = ring_of(cluster, at);
+        members.retain(|it| cluster.hosts[*it].controller().is_some());
+        let ids = members.iter().map(|it| id_of(*it)).collect();
+        cluster.with_host(at, |host, env| host.feed_recorder(env, [Input::Members(ids)]));
+        let messages = std::mem::take(&mut cluster.hosts[at].journal.unsent);
+        members.retain(|it| *it != at && !messages.is_empty() && cluster.machines[*it].is_awake());
+        for peer in members {
+            let inputs = messages.iter().cloned().map(Input::Message);
+            cluster.with_host(peer, |host, env| host.feed_recorder(env, inputs));
+        }
+    }
 }
 
 fn fencing_history(host: &mut Host, env: &mut Env<'_>) -> Vec<FenceEvent> {

@@ -1,6 +1,10 @@
 //! One run: the start, faults that overlap, and the recovery.
 
 #[cfg(test)]
+mod check_tests;
+#[cfg(test)]
+mod clock_tests;
+#[cfg(test)]
 mod frozen_tests;
 #[cfg(test)]
 mod join_tests;

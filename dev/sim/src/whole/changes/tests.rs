@@ -10,6 +10,8 @@ use crate::stack::admin;
 use crate::stack::agents::AgentFault;
 use crate::stack::host::ADMIN;
 use crate::whole::cib_jobs::CibJobs;
+use crate::whole::commands::Setting;
+use crate::whole::facts::has_joined;
 use crate::whole::faults::Fault;
 use crate::whole::mix::{Mix, SERVICE, millis, seconds};
 use crate::whole::run::Run;
@@ -76,4 +78,39 @@ fn a_change_between_two_join_requests_does_not_hide_the_newer_cib() {
         (0..2).for_each(|_| change(&mut run, newer));
         assert_all_keep(run, 3);
     }
+}
+
+/// n3 has missed a change, and has quorum with n2, which has it but runs only the engine.
+fn outdated_with_quorum() -> Run<CibJobs> {
+    let mut run = Run::scripted(Mix::plain(3), CibJobs::default());
+    run.inject(Fault::PowerCut(2), seconds(20));
+    run.run_for(seconds(12));
+    change(&mut run, 0);
+    run.inject(Fault::PowerCut(0), seconds(90));
+    run.inject(Fault::PowerCut(1), seconds(5));
+    run.inject(Fault::PacemakerStopped(1), seconds(70));
+    run.wait_for(|run| run.cluster.is_quorate(2) && run.cluster.hosts[2].is_dc());
+    run
+}
+
+#[test]
+fn a_change_on_an_outdated_node_gets_a_warning() {
+    let mut run = outdated_with_quorum();
+    change(&mut run, 2);
+    assert!(run.cluster.found.coverage.has_applied(crate::rule::Rule::ChangeLost));
+    assert_all_keep(run, 1);
+}
+
+#[test]
+fn a_setting_outlasts_the_outdated_node() {
+    let mut run = Run::scripted(Mix::plain(3), CibJobs::default());
+    run.inject(Fault::PowerCut(2), seconds(20));
+    run.run_for(seconds(12));
+    run.inject(Fault::Setting(Setting::Disabled), seconds(100));
+    run.run_for(seconds(2));
+    (0..2).for_each(|at| run.inject(Fault::PowerCut(at), seconds(40)));
+    run.wait_for(|run| (0..3).all(|at| has_joined(&run.cluster, at)));
+    run.run_for(seconds(2));
+    assert!(run.cluster.found.coverage.has_applied(crate::rule::Rule::ChangeLost));
+    assert_eq!(run.end(), None);
 }
