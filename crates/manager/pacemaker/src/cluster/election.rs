@@ -222,7 +222,7 @@ impl Election {
             self.phase = Phase::Start;
             return Outcome::default();
         }
-        // Otherwise two candidates could concede to each other for ever.
+        // Otherwise two candidates could concede to each other indefinitely.
         if lost {
             self.last_loss = Some(now);
         }
@@ -429,7 +429,7 @@ mod tests {
         assert_eq!(cluster.winner, Some(1));
     }
 
-    /// The third peer hangs. Whoever has conceded votes again after 0.8 s, as a controller does.
+    /// The third peer hangs. The peer that has conceded votes again after 0.8 s, as a controller does.
     #[test]
     fn an_election_ends_although_a_peer_hangs_and_the_loser_retries() {
         for have_lost in [false, true] {

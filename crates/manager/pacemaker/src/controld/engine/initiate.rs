@@ -56,7 +56,7 @@ impl EngineHandler<'_> {
                 self.cx.log(Priority::Notice, text);
                 Initiated { delegated: None, is_done: true }
             }
-            // Its timeout would abort every transition, and so delay the notified action for ever.
+            // Its timeout would abort every transition before the notified action begins.
             Kind::Resource
                 if action.task() == "notify"
                     && !self.cx.group.peers().is_active(action.router()) =>
