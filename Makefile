@@ -23,7 +23,7 @@ SHIPPED  = quorate ais-c stonith-c
 # These targets build once. Without the data for incremental builds, that is a fifth faster.
 demo test check: export CARGO_INCREMENTAL ?= 0
 
-.PHONY: all program help demo test test-clusters part release release-report check quick acceptance bench install uninstall tree deb rpm sbom book fuzz clean
+.PHONY: all program help demo test test-clusters part release release-report soak soak-report mutants check quick acceptance bench install uninstall tree deb rpm sbom book fuzz clean
 
 # `quorate install` takes the C libraries from the folder next to the executable.
 all:
@@ -44,6 +44,9 @@ help:
 	@echo 'make part PART=NAME  run one of the long tests on an unoptimized build (as root)'
 	@echo 'make release [PART=NAME]   build the packages and run all tests on them, or continue (dev/testing.md)'
 	@echo 'make release-report  list the parts of the release test, and the commit on which each has passed'
+	@echo 'make soak TIME=8h [PART=KIND]   run new seeds, mutants, fuzzing and the long tests in turn, or continue'
+	@echo 'make soak-report     list the open failures of make soak, and how to repeat each'
+	@echo 'make mutants [SEED=N] [COUNT=20]   plant random faults in a copy, and list those that no test notices'
 	@echo 'make acceptance      run all cluster scenarios, or one with SCENARIO=NAME (as root)'
 	@echo 'make fuzz            fuzz the parsers; select with TARGET=NAME TIME=SECONDS (dev/testing.md)'
 	@echo 'make bench           compare performance with the Debian packages'
@@ -109,6 +112,15 @@ part release:
 
 release-report:
 	@.ci/steps report
+
+soak:
+	@.ci/steps $(if $(AGAIN),soak-again '$(AGAIN)',soak '$(TIME)' '$(PART)')
+
+soak-report:
+	@.ci/steps $@
+
+mutants:
+	@.ci/steps $@ $(if $(ONLY),--only $(ONLY),$(or $(SEED),$$(date +%s)) $(or $(COUNT),20))
 
 quick:
 	@.ci/quick $(SINCE)

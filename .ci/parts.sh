@@ -23,7 +23,7 @@ shell_scripts() {
 python_scripts() {
     hash flake8 mypy 2>/dev/null || { skip 'no flake8 and mypy'; return; }
     local script
-    for script in dev/quorate-dev/agents/{*.py,podman} .ci/wording dev/cross/sbom tests/{crmsh/compare,releases/check,vms/*.py}; do
+    for script in dev/quorate-dev/agents/{*.py,podman} .ci/wording dev/{cross/sbom,mutants/run} tests/{crmsh/compare,releases/check,vms/*.py}; do
         flake8 --max-line-length 120 "$script" && mypy --strict --cache-dir target/mypy "$script" || return
     done
 }
@@ -160,15 +160,28 @@ slow_runs() { checked_runs "$1" 3000 --whole --coverage --slow; }
 
 # The shipped build lacks the cores' assertions.
 checked_runs() { # FIRST-SEED COUNT OPTION…
+    local count=$((($2 - 1) / ${divisor:-1} + 1)) option options=()
+    for option in "${@:3}"; do [[ $option = --coverage && $count -lt $2 ]] || options+=("$option"); done
     cargo run --quiet --profile checked --package sim --example sim -- \
-        --seeds "$1..$(($1 + $2))" "${@:3}" && echo "ok   $2 seeds from $1 ${*:3}"
+        --seeds "$1..$(($1 + count))" "${options[@]}" && echo "ok   $count seeds from $1 ${options[*]}"
 }
 
-fuzzing() {
-    local PATH=$PWD/target/cargo-fuzz/bin:$PATH
-    command -v cargo-fuzz || cargo install --quiet --locked --debug --root target/cargo-fuzz cargo-fuzz || return
-    install_all g++ && dev/fuzz/run all 60
+# These take minutes, and are too few to reach every rare state.
+some_runs() { divisor=20 "$1_runs" "$2"; } # KIND FIRST-SEED
+
+with_cargo_tool() { # TOOL COMMAND…
+    local PATH=$PWD/target/$1/bin:$PATH
+    command -v "$1" >/dev/null || cargo install --quiet --locked --debug --root "target/$1" "$1" || return
+    "${@:2}"
 }
+
+fuzzing() { install_all g++ && with_cargo_tool cargo-fuzz dev/fuzz/run all "${1:-60}"; } # [SECONDS]
+
+# A seed does not repeat a crash. Its input does, as a part of the corpus.
+some_fuzzing() { mkdir -p dev/fuzz/{artifacts,corpus} && cp -r dev/fuzz/artifacts/. dev/fuzz/corpus && fuzzing 20; }
+
+mutants() { with_cargo_tool cargo-mutants dev/mutants/run "$@"; }
+some_mutants() { mutants "$1" 10; }
 
 # ---- clusters in namespaces
 
@@ -238,6 +251,9 @@ random_faults() { with_fresh_seed target/first-lab-seed hour_of_faults; }
 # A round takes about 37 s. A limit on time could end a second run before the seed that failed.
 hour_of_faults() { acceptance QUORATE_FAULT_SEEDS="$1..$(($1 + 100))" random-faults; }
 
+some_faults() { acceptance QUORATE_FAULT_SEEDS="$1..$(($1 + 8))" random-faults; }
+twin_runs() { acceptance QUORATE_TWIN_SEEDS="$1..$(($1 + 8))" --jobs 4 random-faults; }
+
 versions() { systems && acceptance --jobs 6 versions; }
 
 # ---- machines
@@ -245,6 +261,8 @@ versions() { systems && acceptance --jobs 6 versions; }
 on_machines() { # SUITE SCRIPT ARGUMENT…
     needs_namespaces && as_root env SUITE="$1" QUORATE_TIME_LIMITS="${QUORATE_TIME_LIMITS:-}" "tests/machines/$2" "${@:3}"
 }
+
+twin_runs_on_machines() { on_machines bookworm twin "$quorate" "$1..$(($1 + 5))"; }
 
 needs_qemu() {
     [ "$(uname -m)" = x86_64 ] || { skip 'the virtual machines are x86-64, and this one is not'; return; }
