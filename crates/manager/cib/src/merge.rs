@@ -344,16 +344,12 @@ impl<'a> Merge<'a> {
 
     /// Reports a cycle: the sides moved two elements into each other.
     fn report_cycle(&mut self) {
+        let parent = |key: &Key| self.surviving.get(key).map(|merged| &merged.parent);
+        // Elements below the cycle are not placed either, but no side need have moved them.
         let in_cycle = self.surviving.iter().find(|(key, _)| {
-            let mut at = key.as_str();
-            let mut steps = 0;
-            while let Some(merged) =
-                self.surviving.get(at).filter(|_| steps <= self.surviving.len())
-            {
-                at = &merged.parent;
-                steps += 1;
-            }
-            !at.is_empty()
+            let [ours, theirs] = [&self.wanted, &self.now].map(|it| it.get(key).map(|e| &e.parent));
+            let ancestors = std::iter::successors(parent(key), |at| parent(at));
+            ours != theirs && ancestors.take(self.surviving.len()).any(|at| at == *key)
         });
         if let Some((key, merged)) = in_cycle {
             let conflict = Conflict::Moved {

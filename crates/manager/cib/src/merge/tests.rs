@@ -338,3 +338,66 @@ fn nothing_that_either_side_did_is_lost() {
     }
     assert!(merged > 100 && disputed > 25, "{merged} merged, {disputed} disputed");
 }
+
+/// Merges resources: `g( a ) b` is the group `g` with the primitive `a`, and the primitive `b`.
+/// Returns the conflicts, or the ids of the result.
+fn merge_resources([read, ours, theirs]: [&str; 3]) -> String {
+    let document = |resources: &str| {
+        let words = resources.split(' ').map(|word| match word {
+            ")" => "</group>".to_owned(),
+            "" => String::new(),
+            _ if word.ends_with('(') => format!("<group id='{}'>", &word[..1]),
+            _ => format!("<primitive id='{word}' class='ocf' provider='pacemaker' type='Dummy'/>"),
+        });
+        let resources = String::from_iter(words);
+        cib(&format!("<crm_config/><nodes/><resources>{resources}</resources><constraints/>"))
+    };
+    match merge(&document(read), &document(ours), &document(theirs)) {
+        Ok(merged) => {
+            let resources = merged.at(&["configuration", "resources"]).unwrap();
+            Vec::from_iter(resources.descendants().filter_map(Element::id)).join(" ")
+        }
+        Err(conflicts) => Vec::from_iter(conflicts.iter().map(Conflict::to_string)).join("; "),
+    }
+}
+
+#[test]
+fn moves_conflict_only_if_they_differ() {
+    let (read, into_g, into_h) = ("g( a ) h( b ) p", "g( a p ) h( b )", "g( a ) h( b p )");
+    for (ours, theirs, expected) in [
+        (into_g, into_h, "primitive p is in group g in your edit but in group h in the CIB"),
+        (into_g, into_g, "g a p h b"),
+        (into_g, read, "g a p h b"),
+        (read, into_h, "g a h b p"),
+    ] {
+        assert_eq!(merge_resources([read, ours, theirs]), expected);
+    }
+}
+
+#[test]
+fn two_elements_cannot_move_into_each_other() {
+    let sides = ["g( a ) h( b )", "h( b g( a ) )", "g( a h( b ) )"];
+    assert_eq!(
+        merge_resources(sides),
+        "group g is in group h in your edit but in resources in the CIB"
+    );
+}
+
+#[test]
+fn a_deletion_conflicts_with_a_move_and_with_a_new_member() {
+    let read = "g( a ) p";
+    for (deleted, changed, place) in
+        [("g( a )", "g( a p )", "primitive p"), ("p", "g( a b ) p", "group g")]
+    {
+        for (ours, theirs, verb) in [(deleted, changed, "deleted"), (changed, deleted, "changed")] {
+            let found = merge_resources([read, ours, theirs]);
+            assert!(found.starts_with(&format!("{place} is {verb} in your edit")), "{found}");
+            assert!(!found.contains("; "), "{found}");
+        }
+    }
+}
+
+#[test]
+fn different_orders_do_not_conflict_outside_of_a_group() {
+    assert_eq!(merge_resources(["a b c", "c b a", "b a c"]), "b a c");
+}
