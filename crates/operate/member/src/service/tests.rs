@@ -1,4 +1,5 @@
 mod group;
+mod timing;
 
 use group::{Group, node};
 use rand::RngExt;
