@@ -21,6 +21,11 @@ struct Ring {
     doubter: Option<u32>,
     lacks_quorum: bool,
     is_stalled: bool,
+    /// How long nodes 1 and 2 have not answered.
+    silent_ms: [u64; 2],
+    /// Changes the verdict about the sick node.
+    verdict: Option<fn(&mut Verdict)>,
+    lacks_spare_vote: bool,
 }
 
 impl Ring {
@@ -59,23 +64,25 @@ impl Ring {
             ..Report::default()
         };
         let is_stopped = self.stops_manager();
+        let mut verdict = Verdict {
+            place: Place { node: SICK, peer: None, link: None },
+            symptom: Symptom::Pauses { count: 2 },
+            stalls: if self.is_cured { 0 } else { 2 },
+            state: State::Member,
+        };
+        self.verdict.inspect(|change| change(&mut verdict));
         let facts = Facts {
             me,
             members: &members,
             reports: &members.iter().map(|it| (*it, report(*it))).collect(),
             is_settled: true,
             is_stalled: self.is_stalled,
-            verdicts: &[Verdict {
-                place: Place { node: SICK, peer: None, link: None },
-                symptom: Symptom::Pauses { count: 2 },
-                stalls: if self.is_cured { 0 } else { 2 },
-                state: State::Member,
-            }],
+            verdicts: &[verdict],
             acts: self.foreign != Some(me),
             is_quorate: members.len() > 1 && !self.lacks_quorum,
             has_manager: &|node| self.has_pacemaker && !(node == SICK && is_stopped),
-            can_spare: &|_| true,
-            silent_for: &|_| Duration::ZERO,
+            can_spare: &|_| !self.lacks_spare_vote,
+            silent_for: &|node| Duration::from_millis(self.silent_ms[node as usize - 1]),
             is_clean: &|_| self.doubter != Some(me),
             detection_time: Duration::from_secs(8),
         };
@@ -171,5 +178,75 @@ fn a_node_that_cannot_leave_by_itself_is_barred_when_it_is_empty() {
         ring.drain = Some(drain);
         ring.run(3);
         assert_eq!(ring.is_out(), drain == Drain::Empty);
+    }
+}
+
+#[test]
+fn only_a_node_that_has_stalled_the_ring_twice_and_can_be_spared_is_accused() {
+    let causes: [fn(&mut Ring); 4] = [
+        |ring| ring.verdict = Some(|it| it.stalls = 1),
+        |ring| ring.verdict = Some(|it| it.place.peer = Some(1)),
+        |ring| ring.verdict = Some(|it| it.symptom = Symptom::Disk),
+        |ring| ring.lacks_spare_vote = true,
+    ];
+    for (number, cause) in causes.iter().enumerate() {
+        for foreign in [None, Some(2)] {
+            let mut ring = Ring { foreign, ..Ring::default() };
+            cause(&mut ring);
+            ring.run(3);
+            assert_eq!((ring.is_out(), ring.actions[0].vote()), (false, None), "cause {number}");
+        }
+    }
+}
+
+#[test]
+fn an_excluded_node_stops_waiting_when_all_members_have_failed() {
+    for (silent_ms, returns) in [([8000, 8000], true), ([8000, 7999], false), ([0, 8000], false)] {
+        let mut ring = Ring::managed(Some(Drain::Empty));
+        ring.silent_ms = silent_ms;
+        ring.run(4);
+        assert_eq!(ring.actions[2].contact(ring.now), Contact::Waiting, "{silent_ms:?}");
+        ring.run(5);
+        assert_eq!(ring.stops_manager(), !returns, "{silent_ms:?}");
+    }
+}
+
+#[test]
+fn a_node_that_has_left_alone_returns_when_one_member_fails_and_another_answers() {
+    for (silent_ms, returns) in
+        [([8000, 399], true), ([0, 8000], true), ([7999, 0], false), ([8000, 400], false)]
+    {
+        let mut ring = Ring { foreign: Some(2), ..Ring::default() };
+        ring.run(3);
+        ring.silent_ms = silent_ms;
+        ring.run(1);
+        assert_eq!(ring.is_out(), !returns, "{silent_ms:?}");
+    }
+}
+
+#[test]
+fn relapses_last_at_most_ten_minutes_and_are_forgotten_after_an_hour() {
+    let mut ring = Ring { foreign: Some(2), ..Ring::default() };
+    let relapses = [30, 60, 120, 240, 480, 600].map(|clean_time| (0, clean_time));
+    for (pause, clean_time) in relapses.into_iter().chain([(3590, 600), (3600, 30)]) {
+        ring.now = ring.now + Duration::from_secs(pause);
+        ring.is_cured = false;
+        ring.run(clean_time);
+        assert!(ring.is_out(), "{clean_time}");
+        ring.run(1);
+        assert!(!ring.is_out(), "{clean_time}");
+    }
+}
+
+#[test]
+fn each_node_shows_the_state_of_the_sick_one() {
+    for (drain, state) in [
+        (Drain::Needed, None),
+        (Drain::Moving, Some(State::Leaving)),
+        (Drain::Empty, Some(State::Excluded)),
+    ] {
+        let ring = Ring::managed(Some(drain));
+        let shown = [1, 2, 3].map(|me| ring.actions[me as usize - 1].subject(me));
+        assert_eq!(shown, [state.map(|it| (SICK, it)); 3], "{drain:?}");
     }
 }
