@@ -9,7 +9,7 @@ use crate::client::{self, Client, Memory, Settings, Tests};
 use crate::lease::Lease;
 use crate::server::{self, Server};
 use crate::wire::Algorithm::{self, Ffsplit, Lms};
-use crate::wire::{Denial, Heuristics, Message, Revision, Ring, TieBreaker, Tls};
+use crate::wire::{Denial, Heuristics, Kind, Message, Revision, Ring, TieBreaker, Tls};
 
 #[derive(Default)]
 struct Node {
@@ -20,6 +20,8 @@ struct Node {
     old_file: Option<(u32, Vec<u32>)>,
     revision: Revision,
     is_cut: bool,
+    /// The witness receives no confirmation of a vote from it.
+    is_unconfirming: bool,
     test_time: Duration,
     /// When the running test ends, and its result.
     testing: Option<(Time, client::Input)>,
@@ -216,6 +218,7 @@ impl Cluster {
                 self.request(server::Input::Connected(id.into()));
                 self.input(id, client::Input::Connected);
             }
+            client::Output::Send(it) if node.is_unconfirming && it.kind == Kind::VoteReply => {}
             client::Output::Send(mut it) if !node.is_cut => {
                 it.has_leases.take_if(|_| !self.has_leases);
                 let message = Message::take(&mut it.encode())?.map(Box::new);
@@ -622,4 +625,22 @@ fn the_only_node_keeps_its_vote_until_a_new_witness_grants_it() {
     assert_eq!((it.run(10), is_granted(&mut it)), (vec![1], false));
     it.start_witness();
     assert_eq!((it.run(1), is_granted(&mut it), it.node(1).has_lost), (vec![1], true, false));
+}
+
+#[test]
+fn a_grant_waits_only_for_a_loser_that_had_the_vote() {
+    for (has_lost_before, unconfirming, winners) in
+        [(false, 1, &NO_NODE[..]), (false, 2, &[2]), (true, 1, &[2])]
+    {
+        let mut it = Cluster::new(Ffsplit, 2);
+        if has_lost_before {
+            it = it.split();
+        }
+        it.node(unconfirming).is_unconfirming = true;
+        // The second ring shows that an unconfirmed grant delays nothing.
+        for _ in 0..2 {
+            it.rings(&[&[1], &[2]]);
+            assert_eq!(it.run(1), winners, "{has_lost_before} {unconfirming}");
+        }
+    }
 }
