@@ -505,3 +505,65 @@ fn effective_options_are_published() {
         assert_eq!(cluster.engine(1).map().get_u32(key), wanted, "{nodes} nodes, {keys:?}");
     }
 }
+
+fn request(id: i32, fields: &[(usize, u32)]) -> Vec<u8> {
+    let mut request = Message::request(id, if id == request::TRACK_START { 32 } else { 24 });
+    fields.iter().for_each(|(at, value)| request.put_u32(*at, *value));
+    request.into_bytes()
+}
+
+#[test]
+fn the_highest_expected_votes_are_stored_only_with_tracking_and_never_fall() {
+    for is_tracking in [false, true] {
+        let keys = [("quorum.expected_votes_tracking", Value::U8(is_tracking.into()))];
+        let mut cluster = Cluster::new(3, &keys);
+        cluster.form(&[&[1, 2, 3]]);
+        cluster.connect(1, 6, ServiceId::Votequorum);
+        for (set, highest) in [(3, 3), (5, 5), (4, 5)] {
+            assert_eq!(error(&cluster.ask(1, 6, request(request::SET_EXPECTED, &[(16, set)]))), 1);
+            let stored = cluster.engine(2).tracked_expected_votes();
+            assert_eq!(stored, is_tracking.then_some(highest));
+            assert_eq!(info(&mut cluster, 2)[0], stored.unwrap_or(set));
+        }
+    }
+}
+
+#[test]
+fn stored_expected_votes_keep_a_restarted_node_from_quorum() {
+    for (is_tracking, stored, is_quorate) in [(1, 1, true), (1, 3, false), (0, 3, true)] {
+        let mut map = crate::cmap::Map::new();
+        map.put("quorum.provider", "corosync_votequorum".into());
+        map.put("quorum.expected_votes", Value::U32(1));
+        map.put("quorum.expected_votes_tracking", Value::U8(is_tracking));
+        let mut cluster = Cluster::new(1, &[]);
+        cluster.form(&[]);
+        *cluster.engine(1) = crate::engine::Engine::new(NodeId(1), map);
+        cluster.engine(1).load(Time::ZERO, stored).unwrap();
+        cluster.form(&[&[1]]);
+        assert_eq!(cluster.engine(1).is_quorate(), is_quorate, "{is_tracking} {stored}");
+    }
+}
+
+#[test]
+fn a_tracker_gets_what_its_flags_select_until_it_stops() {
+    for (flags, gets_current, gets_changes) in [
+        (TRACK_CURRENT, true, false),
+        (TRACK_CHANGES, true, true),
+        (TRACK_CHANGES_ONLY, false, true),
+    ] {
+        let mut cluster = Cluster::new(2, &[]);
+        for conn in [6, 7] {
+            cluster.connect(1, conn, ServiceId::Votequorum);
+            assert_eq!(
+                error(&cluster.ask(1, conn, request(request::TRACK_START, &[(24, flags)]))),
+                1
+            );
+            assert_eq!(!cluster.events(1, conn).is_empty(), gets_current, "{flags}");
+        }
+        let stopped = error(&cluster.ask(1, 7, request(request::TRACK_STOP, &[])));
+        assert_eq!(stopped, if gets_changes { CsError::Ok } else { CsError::NotExist } as i32);
+        cluster.form(&[&[1, 2]]);
+        let has_events = [6, 7].map(|conn| !cluster.events(1, conn).is_empty());
+        assert_eq!(has_events, [gets_changes, false], "{flags}");
+    }
+}
