@@ -174,18 +174,61 @@ mod tests {
     }
 
     #[test]
-    fn load_is_classified() {
-        let throttle = Throttle::new(4, None);
-        for (cib, load, expected) in [
-            (0.0, 0.0, Mode::None),
-            (0.0, 4.0, Mode::Low),
-            (0.0, 5.2, Mode::Medium),
-            (0.0, 50.0, Mode::High),
-            (0.7, 0.0, Mode::Low),
-            (0.75, 0.0, Mode::Medium),
-            (2.0, 0.0, Mode::Extreme),
+    fn each_level_begins_above_its_threshold() {
+        let levels = [Mode::None, Mode::Low, Mode::Medium, Mode::High, Mode::Extreme];
+        for (cores, target, cib_limits, load_limits) in [
+            (4, 0.8, [0.64, 0.72, 0.8, 1.2], &[3.84, 5.12, 6.4][..]),
+            (4, 2.0, [0.76, 0.855, 0.95, 1.425], &[9.6, 12.8, 16.0]),
+            (1, 0.8, [0.32, 0.36, 0.4, 0.6], &[0.576, 0.768, 0.96]),
+            (4, 0.0, [0.76, 0.855, 0.95, 1.425], &[]),
         ] {
-            assert_eq!(throttle.mode(Sample { cib, load }), expected, "{cib} {load}");
+            let throttle = Throttle { target, ..Throttle::new(cores, None) };
+            let of_cib = |cib| throttle.mode(Sample { cib, load: 0.0 });
+            let of_load = |load| throttle.mode(Sample { cib: 0.0, load });
+            for (limit, pair) in cib_limits.iter().zip(levels.windows(2)) {
+                assert_eq!([limit - 0.001, limit + 0.001].map(of_cib), pair, "{limit}");
+            }
+            for (limit, pair) in load_limits.iter().zip(levels.windows(2)) {
+                assert_eq!([limit - 0.001, limit + 0.001].map(of_load), pair, "{limit}");
+            }
+            assert_eq!(of_load(1000.0), levels[load_limits.len()]);
+        }
+    }
+
+    #[test]
+    fn a_level_is_sent_once_and_read_back() {
+        let mut throttle = Throttle::new(4, None);
+        for (cib, number) in [(0.0, 0), (0.7, 1), (0.75, 16), (1.0, 256), (2.0, 4096), (0.0, 0)] {
+            let sample = Sample { cib, load: 0.0 };
+            assert_eq!(throttle.update_mode(sample).map(|it| it as u32), Some(number));
+            assert_eq!(throttle.update_mode(sample), None);
+            assert_eq!(Mode::of(number), throttle.mode(sample));
+        }
+    }
+
+    #[test]
+    fn the_variable_overrides_the_option_unless_it_is_zero() {
+        for (variable, option, expected) in
+            [(None, 0, 6), (None, 5, 5), (Some(0), 5, 5), (Some(7), 5, 7)]
+        {
+            let mut throttle = Throttle::new(3, variable);
+            throttle.set_limit(option);
+            assert_eq!(throttle.job_max(), expected);
+        }
+    }
+
+    #[test]
+    fn load_only_lowers_the_batch_limit() {
+        for (mode, configured, peers, expected) in [
+            (Mode::Medium, 0, 12, 0),
+            (Mode::High, 5, 12, 5),
+            (Mode::High, 7, 12, 6),
+            (Mode::Extreme, 0, 12, 3),
+            (Mode::Extreme, 0, 2, 1),
+        ] {
+            let mut throttle = Throttle::new(4, None);
+            throttle.set_node_load("a", mode, 8);
+            assert_eq!(throttle.batch_limit(configured, peers), expected, "{mode:?}");
         }
     }
 }
