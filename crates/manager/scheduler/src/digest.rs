@@ -347,4 +347,54 @@ mod tests {
             assert_eq!(plan("else", digests[0]).len(), 1);
         }
     }
+
+    /// The names in the digests of a monitor: all, the public ones, and those that need a restart.
+    fn names(rsc: &str, feature_set: &str, history: Option<&Element>) -> [String; 3] {
+        let primitive = |id: &str, agent: &str| {
+            let pairs = ["ip", "password", "pcmk_delay_max", "provides", "stonith-timeout", "user"]
+                .map(|name| format!("<nvpair id='{id}-{name}' name='{name}' value='1'/>"));
+            format!(
+                "<primitive id='{id}' {agent}><instance_attributes id='{id}-i'>{}\
+                 </instance_attributes><operations><op id='{id}-o' name='monitor' interval='10s'/>\
+                 </operations></primitive>",
+                pairs.concat()
+            )
+        };
+        let text = format!(
+            "<cib crm_feature_set='{feature_set}'><configuration><nodes><node id='1' uname='n1'/>\
+             </nodes><resources>{}{}</resources></configuration><status/></cib>",
+            primitive("service", "class='ocf' provider='pacemaker' type='Dummy'"),
+            primitive("device", "class='stonith' type='fence_dummy'"),
+        );
+        let state = crate::status(&Arc::new(xml::parse(&text).unwrap()), crate::Input::default());
+        let (rsc, node) = (state.find_resource(rsc).unwrap(), state.node_by_name("n1").unwrap());
+        let report = state.digest_report(rsc, node, ("monitor", 10_000), &Attrs::new(), history);
+        [Some(report.all), report.nonprivate, report.nonreloadable].map(|params| {
+            let params = params.unwrap_or_default();
+            Vec::from_iter(params.iter().map(|(name, _)| name.as_str())).join(" ")
+        })
+    }
+
+    #[test]
+    fn only_old_digests_of_fence_devices_lack_the_fencers_parameters() {
+        let all = "CRM_meta_timeout ip password pcmk_delay_max provides stonith-timeout user";
+        let public = "ip pcmk_delay_max provides stonith-timeout";
+        for (rsc, feature_set, public) in [
+            ("service", "3.15.0", public),
+            ("service", "3.16.0", public),
+            ("device", "3.15.0", "ip"),
+            ("device", "3.16.0", public),
+        ] {
+            assert_eq!(names(rsc, feature_set, None), [all, public, ""], "{rsc} {feature_set}");
+        }
+    }
+
+    #[test]
+    fn a_history_entry_determines_the_format_and_the_lists() {
+        let entry = Element::new("lrm_rsc_op")
+            .with("crm_feature_set", "3.15.0")
+            .with("op-secure-params", " ip ")
+            .with("op-force-restart", " ip user ");
+        assert_eq!(names("device", "3.16.0", Some(&entry))[1..], ["password user", "ip user"]);
+    }
 }

@@ -127,7 +127,17 @@ mod tests {
 
     #[test]
     fn names_sort_naturally() {
-        for (a, b) in [("node2", "node10"), ("lxc1", "node1"), ("a", "a1"), ("Node1", "node2")] {
+        for (a, b) in [
+            ("node2", "node10"),
+            ("lxc1", "node1"),
+            ("a", "a1"),
+            ("Node1", "node2"),
+            ("n009", "n10"),
+            ("n1", "n01"),
+            ("r10n2", "r10n11"),
+            ("n10", "n10a"),
+            ("n9", "na"),
+        ] {
             assert_eq!(compare_names(a, b), Ordering::Less, "{a} {b}");
             assert_eq!(compare_names(b, a), Ordering::Greater, "{a} {b}");
         }
@@ -142,6 +152,31 @@ mod tests {
             ("x_confirmed-post_notify_running_0", ("x", "confirmed-post_notify_running", 0)),
         ] {
             assert_eq!(parse_op_key(key), Some(parts));
+        }
+    }
+
+    #[test]
+    fn intervals_show_each_unit_that_is_not_zero() {
+        for (ms, text) in [
+            (0, "0s"),
+            (999, "999ms"),
+            (1000, "1s"),
+            (1005, "1.005s"),
+            (60_000, "1m"),
+            (90_000, "1m30s"),
+            (7_200_000, "2h"),
+            (183_845_000, "2d3h4m5s"),
+        ] {
+            assert_eq!(readable_interval(ms), text);
+        }
+    }
+
+    #[test]
+    fn only_a_number_is_an_instance() {
+        for (id, base) in
+            [("web:12", "web"), ("web:", "web:"), ("web:1a", "web:1a"), ("web", "web")]
+        {
+            assert_eq!(base_id(id), base);
         }
     }
 }

@@ -163,3 +163,53 @@ fn an_expired_failure_of_any_action_restarts_the_monitor_and_nothing_else() {
         assert_eq!(graph.matches("<synapse").count(), 1, "{task}\n{graph}");
     }
 }
+
+/// The effective fail count of `a` at `NOW`, with these node attributes.
+fn fail_count(document: &str, attributes: &[(&str, i64)]) -> i32 {
+    let pairs = attributes.iter().enumerate();
+    let pairs =
+        String::from_iter(pairs.map(|(id, (name, value))| {
+            format!("<nvpair id='t{id}' name='{name}' value='{value}'/>")
+        }));
+    let status = format!(
+        "<transient_attributes id='1'><instance_attributes id='t'>{pairs}</instance_attributes>\
+         </transient_attributes></node_state>"
+    );
+    let cib = Arc::new(xml::parse(&document.replace("</node_state>", &status)).unwrap());
+    let state = scheduler::status(&cib, Input { now: NOW, ..Input::default() });
+    state.failcount(state.find_resource("a").unwrap(), state.node_by_name("n1").unwrap(), false).0
+}
+
+#[test]
+fn a_fail_count_expires_only_after_a_timeout_and_unless_it_blocks() {
+    for (timeout, on_fail, last_failure, expected) in [
+        ("60s", "restart", NOW - 60, 2),
+        ("60s", "restart", NOW - 61, 0),
+        ("60s", "restart", 0, 2),
+        ("60s", "block", NOW - 61, 2),
+        ("0", "restart", NOW - 61, 2),
+    ] {
+        let text = document(11, "")
+            .replace("value='60s'", &format!("value='{timeout}'"))
+            .replace("interval='10s'", &format!("interval='10s' on-fail='{on_fail}'"));
+        let attributes =
+            [("fail-count-a#monitor_10000", 2), ("last-failure-a#monitor_10000", last_failure)];
+        assert_eq!(fail_count(&text, &attributes), expected, "{timeout} {on_fail} {last_failure}");
+    }
+}
+
+#[test]
+fn a_fail_count_is_the_sum_of_the_resources_own_operations() {
+    for (name, expected) in [
+        ("fail-count-a#start_0", 5),
+        ("fail-count-ab#start_0", 2),
+        ("fail-count-a:1#start_0", 2),
+        ("fail-count-a#_0", 2),
+        ("fail-count-a#start_", 2),
+        ("fail-count-a#start_x", 2),
+        ("fail-count-a", 2),
+    ] {
+        let attributes = [("fail-count-a#monitor_10000", 2), (name, 3)];
+        assert_eq!(fail_count(&document(11, ""), &attributes), expected, "{name}");
+    }
+}

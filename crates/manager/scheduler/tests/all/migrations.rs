@@ -1,0 +1,82 @@
+//! What the history of a migration from n1 to n2 means. Source: `spec/scheduler-history.md` §8.
+#![allow(clippy::unwrap_used, reason = "test fixtures are valid")]
+
+use std::sync::Arc;
+
+use scheduler::Input;
+use scheduler::ids::NodeIx;
+
+/// The task, its exit status, and when it ran.
+type Operation = (&'static str, u32, u32);
+
+const START: Operation = ("start", 0, 1);
+const PROBE: Operation = ("monitor", 7, 1);
+const LEFT: Operation = ("migrate_to", 0, 2);
+
+fn node(id: u32, history: &[Operation]) -> String {
+    let entries = String::from_iter(history.iter().map(|(task, code, at)| {
+        let key = format!("{at}:1:{}:x", if *task == "monitor" { 7 } else { 0 });
+        let ends = if task.starts_with("migrate") {
+            "migrate_source='n1' migrate_target='n2'"
+        } else {
+            ""
+        };
+        format!(
+            "<lrm_rsc_op id='vm_{task}_0' operation='{task}' operation_key='vm_{task}_0' \
+             interval='0' call-id='{at}' rc-code='{code}' op-status='0' transition-key='{key}' \
+             transition-magic='0:{code};{key}' last-rc-change='{}' on_node='n{id}' {ends}/>",
+            1000 + at
+        )
+    }));
+    format!(
+        "<node_state id='{id}' uname='n{id}' in_ccm='true' crmd='online' join='member' \
+         expected='member'><lrm id='{id}'><lrm_resources><lrm_resource id='vm' class='ocf' \
+         provider='pacemaker' type='Dummy'>{entries}</lrm_resource></lrm_resources></lrm>\
+         </node_state>"
+    )
+}
+
+fn describe(source: &[Operation], target: &[Operation]) -> String {
+    let document = format!(
+        "<cib have-quorum='1'><configuration><nodes><node id='1' uname='n1'/>\
+         <node id='2' uname='n2'/></nodes><resources><primitive id='vm' class='ocf' \
+         provider='pacemaker' type='Dummy'><meta_attributes id='m'><nvpair id='m1' \
+         name='allow-migrate' value='true'/></meta_attributes></primitive></resources>\
+         </configuration><status>{}{}</status></cib>",
+        node(1, source),
+        node(2, target)
+    );
+    let input = Input { now: 2000, ..Input::default() };
+    let state = scheduler::status(&Arc::new(xml::parse(&document).unwrap()), input);
+    let vm = state.find_resource("vm").unwrap();
+    let name = |node: &NodeIx| state.nodes[*node].name.to_string();
+    let mut words = Vec::from_iter(state.active_nodes(vm).iter().map(name));
+    words.sort();
+    let vm = &state.rscs[vm];
+    words.extend(vm.dangling_sources.iter().map(|it| format!("dangling:{}", name(it))));
+    words.extend(vm.partial_target.iter().map(|it| format!("partial:{}", name(it))));
+    words.extend(vm.failed.then(|| "failed".into()));
+    words.join(" ")
+}
+
+#[test]
+fn each_stage_and_failure_of_a_migration_leaves_its_state() {
+    let (arrived, lost) = (("migrate_from", 0, 3), ("migrate_from", 1, 3));
+    let (stayed, stop) = (("migrate_to", 1, 2), ("stop", 0, 4));
+    let cases: &[(&[Operation], &[Operation], &str)] = &[
+        (&[START, LEFT], &[PROBE], "n1 n2 partial:n2"),
+        (&[START, LEFT], &[PROBE, arrived], "n2 dangling:n1"),
+        (&[START, LEFT, stop], &[PROBE, arrived], "n2"),
+        // The target has not been probed.
+        (&[START, LEFT], &[], "n1"),
+        (&[START, LEFT], &[PROBE, stop], "n1 failed"),
+        (&[START, LEFT, stop], &[PROBE, stop], ""),
+        (&[START, LEFT], &[PROBE, lost], "n1 n2 failed"),
+        (&[START, LEFT, stop], &[PROBE, lost], "n2 failed"),
+        (&[START, stayed], &[PROBE], "n1 n2 failed"),
+        (&[START, stayed], &[PROBE, stop], "n1 dangling:n1 failed"),
+    ];
+    for (source, target, expected) in cases {
+        assert_eq!(describe(source, target), *expected, "{source:?} {target:?}");
+    }
+}
