@@ -2,6 +2,7 @@
 
 mod bundles;
 mod clock_steps;
+mod colocations;
 mod common;
 mod corrupted;
 mod defaults;
@@ -9,6 +10,7 @@ mod expired;
 mod groups;
 mod guests;
 mod linear;
+mod migrations;
 mod missing_agent;
 mod pacemaker_parity;
 mod pending;
