@@ -1,7 +1,7 @@
 //! Decides whether a monitor may run before its interval ends, because its resource has crashed.
 //!
 //! A restart by hand can look like a crash. So the monitor runs early only if that speeds up a
-//! recovery, and if a mistake costs no node.
+//! recovery, and if a mistake costs no node and leaves no second copy.
 
 #[cfg(test)]
 mod tests;
@@ -22,6 +22,8 @@ pub enum Refusal {
     Unmanaged,
     Fences,
     Blocks,
+    /// The resource would not restart in place, and the "crash" may be a restart by hand.
+    Leaves,
 }
 
 impl fmt::Display for Refusal {
@@ -31,6 +33,7 @@ impl fmt::Display for Refusal {
             Refusal::Unmanaged => "the resource is unmanaged",
             Refusal::Fences => "a failure would fence a node",
             Refusal::Blocks => "a failure would block the resource",
+            Refusal::Leaves => "a failure would take the resource off this node",
         })
     }
 }
@@ -74,10 +77,18 @@ impl Policy {
         let op = state.find_op(rsc, "monitor", interval_ms, true);
         let meta = action_meta(state, rsc, Some(node), "monitor", interval_ms, op.as_deref());
         let on_fail = meta.get("on-fail").map(|it| it.as_str());
+        // A failed unit has crashed. A process also ends when an administrator restarts it, whose
+        // start would then add a copy to the one on the next node.
+        let [_, class, _] = &state.rscs[rsc].agent;
+        let is_certain = class.as_deref() == Some("systemd");
+        let threshold = state.rscs[rsc].ban_after_failures;
+        let bans = threshold > 0 && state.failcount(rsc, node, true).0 >= threshold - 1;
         match self.0.failure_response(rsc, "monitor", interval_ms, on_fail) {
             // The restart of its container is how a guest is fenced.
             OnFail::Fence | OnFail::RestartContainer | OnFail::ResetRemote => Err(Refusal::Fences),
             OnFail::Block => Err(Refusal::Blocks),
+            OnFail::Ban | OnFail::Stop | OnFail::Standby if !is_certain => Err(Refusal::Leaves),
+            OnFail::Restart | OnFail::Demote if bans && !is_certain => Err(Refusal::Leaves),
             OnFail::Ignore
             | OnFail::Demote
             | OnFail::Restart

@@ -1,4 +1,4 @@
-use super::Refusal::{Blocks, Fences, Unknown, Unmanaged};
+use super::Refusal::{Blocks, Fences, Leaves, Unknown, Unmanaged};
 use super::*;
 
 /// A word in brackets is a place for a test's additions.
@@ -17,6 +17,8 @@ const CIB: &str = "<cib have-quorum='1'><configuration>
     <op_defaults><meta_attributes id='d'>[op_defaults]</meta_attributes></op_defaults>
     </configuration><status>
     <node_state id='1' uname='n1' in_ccm='true' crmd='online' join='member' expected='member'>
+      <transient_attributes id='1'><instance_attributes id='s'>[status]</instance_attributes>
+      </transient_attributes>
       <lrm><lrm_resources><lrm_resource id='web' class='systemd' type='nginx'>
         <lrm_rsc_op id='web_last_0' operation='start' call-id='2' rc-code='0' op-status='0'
           interval='0' transition-key='1:1:0:xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx'/>[history]
@@ -106,6 +108,28 @@ fn a_monitor_whose_failure_fences_or_blocks_keeps_its_interval() {
     for node in ["n1", "guest"] {
         assert_eq!(with_guest.check_monitor("web", node, 10_000), Ok(()));
         assert_eq!(with_guest.check_monitor("web", node, 3_600_000), Err(Fences));
+    }
+}
+
+#[test]
+fn only_a_failed_unit_may_take_a_resource_off_its_node_early() {
+    let agent = ("class='systemd'", "class='ocf' provider='heartbeat'");
+    let first = ("[meta]", "<nvpair id='t' name='migration-threshold' value='1'/>");
+    let third = ("[rsc_defaults]", "<nvpair id='t' name='migration-threshold' value='3'/>");
+    let once = ("[status]", "<nvpair id='c' name='fail-count-web#monitor_10000' value='1'/>");
+    let twice = ("[status]", "<nvpair id='c' name='fail-count-web#monitor_10000' value='2'/>");
+    for (changes, expected) in [
+        (&[][..], None),
+        (&[first], Some(Leaves)),
+        (&[first, ("[op]", "on-fail='ignore'")], None),
+        (&[third, once], None),
+        (&[third, twice], Some(Leaves)),
+        (&[("[meta]", "<nvpair id='t' name='migration-threshold' value='0'/>"), twice], None),
+        (&[("[op]", "on-fail='standby'")], Some(Leaves)),
+        (&[("[op]", "on-fail='stop'")], Some(Leaves)),
+    ] {
+        assert_eq!(refusal(&[changes, &[agent]].concat()), expected, "{changes:?}");
+        assert_eq!(refusal(changes), None, "{changes:?}");
     }
 }
 
