@@ -40,7 +40,8 @@ last fault all nodes must form one ring, and the deliveries must satisfy the rin
   --witness         like --whole, but every layout has a witness
   --jobs            with --whole: also run jobs, such as a trial or a drain, two at a time
   --slow            with --whole: also run ordered resources that crash, and start or stop slowly
-  --coverage        with --whole: print how many runs reached each rare state, and fail if none did
+  --coverage        with --whole: print how many runs reached each rare state, had each rule in
+                    force and used each exception; fail if a state or rule was never reached
   --faults F        number of faults per run (default 12), 50 to 1500 ms apart; with --stack,
                     20 ms to 12 s apart; with --whole, 8 that overlap
   --verbose         print every node's log with time stamps (alias: --talk)

@@ -76,12 +76,12 @@ pub enum Rule {
     MayAct(Behaviour),
 }
 
-/// What Quorate does by itself.
+/// What Quorate does by itself. The rules for concurrent transitions are `RecoveryWaits` and
+/// `OrderBroken`.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Behaviour {
     EarlyMonitor,
     SecondCopy,
-    ConcurrentTransitions,
     DeathReport,
     Exclusion,
     SilentDc,

@@ -71,7 +71,7 @@ states! {
     TwoSlowActions = "two slow actions run at the same time",
 }
 
-/// A case in which a rule is suspended. Declare it next to the rule, and list it in the README.
+/// A case in which a rule is suspended. Declare it next to the rule.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) struct Exception {
     pub rule: Rule,
