@@ -42,6 +42,7 @@ fn applets() -> Vec<Applet> {
         ("lab-sshd", ssh::server),
         ("lab-systemd", systemd::main),
         ("lab-talk", talk::main),
+        ("lab-twin", acceptance::random_faults::twin::on_machines),
     ];
     let own = own.map(|(name, run)| Applet { name, dir: "", run });
     [&own[..], &lab::steps(), &sim::applets()].concat()

@@ -7,34 +7,54 @@ use std::process::{Output, Stdio};
 use std::sync::Mutex;
 
 use super::score::Score;
-use super::versions;
+use super::{random_faults, versions};
 use lab::sandbox::reexec;
 
-/// A scenario, or one part of `versions`, which would take an hour in one piece.
+/// A scenario, one part of `versions`, or one seed of `random-faults`. These two would take hours in
+/// one piece.
 struct Job {
     scenario: String,
-    part: Option<String>,
+    /// The variable that selects the part, and its value.
+    part: Option<(&'static str, String)>,
 }
 
 impl Job {
-    fn split(scenario: String) -> Vec<Job> {
-        if scenario != "versions" {
-            return vec![Job { scenario, part: None }];
+    fn split(scenario: String) -> io::Result<Vec<Job>> {
+        let job = |variable, part| Job { scenario: scenario.clone(), part: Some((variable, part)) };
+        Ok(match scenario.as_str() {
+            "versions" => {
+                let parts = versions::selected_parts().into_iter();
+                parts.map(|part| job(versions::SELECTION, part)).collect()
+            }
+            "random-faults" => {
+                let seeds = random_faults::selected_seeds()?.into_iter();
+                seeds.map(|(variable, seed)| job(variable, seed.to_string())).collect()
+            }
+            _ => vec![Job { scenario, part: None }],
+        })
+    }
+
+    fn name(&self) -> String {
+        match &self.part {
+            Some((_, part)) => format!("{} {part}", self.scenario),
+            None => self.scenario.clone(),
         }
-        let job = |part| Job { scenario: scenario.clone(), part: Some(part) };
-        versions::selected_parts().into_iter().map(job).collect()
     }
 
     fn run(&self) -> io::Result<Output> {
-        let selection = self.part.iter().map(|part| (versions::SELECTION, part));
-        reexec("acceptance").arg(&self.scenario).envs(selection).stdin(Stdio::null()).output()
+        let mut command = reexec("acceptance");
+        for variable in random_faults::VARIABLES {
+            command.env_remove(variable);
+        }
+        command.arg(&self.scenario).envs(self.part.clone()).stdin(Stdio::null()).output()
     }
 }
 
 /// Runs each scenario in a lab of its own, at most `jobs` at a time. Prints the output of each when
 /// it has ended, and the totals at the end. Returns whether every step passed.
 pub(crate) fn run(names: Vec<String>, jobs: usize) -> io::Result<bool> {
-    let waiting = Mutex::new(names.into_iter().flat_map(Job::split).collect());
+    let all = names.into_iter().map(Job::split).collect::<io::Result<Vec<_>>>()?;
+    let waiting = Mutex::new(all.into_iter().flatten().collect());
     let sum = Mutex::new(Score::default());
     std::thread::scope(|scope| {
         for _ in 0..jobs {
@@ -42,7 +62,7 @@ pub(crate) fn run(names: Vec<String>, jobs: usize) -> io::Result<bool> {
                 while let Some(job) = next(&waiting) {
                     let ended = job.run();
                     let mut sum = sum.lock().unwrap_or_else(|poisoned| poisoned.into_inner());
-                    add(&mut sum, job.part.as_ref().unwrap_or(&job.scenario), ended);
+                    add(&mut sum, &job.name(), ended);
                 }
             });
         }

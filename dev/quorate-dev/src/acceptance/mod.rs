@@ -48,7 +48,7 @@ mod pages;
 mod planned;
 mod pload;
 mod progress;
-mod random_faults;
+pub(crate) mod random_faults;
 mod remote;
 mod remote_admin;
 mod report;
@@ -101,7 +101,7 @@ const SCENARIOS: &[Scenario] = &[
     ("merges", "healing of partitions", merges::run),
     ("gray", "a node that pauses leaves and returns; a lossy link is named", gray::run),
     ("sick-dc", "a DC whose disk hangs, and one that does not respond", gray::sick_dc),
-    ("random-faults", "seeded layouts, faults and commands, judged from outside", random_faults::run),
+    ("random-faults", "seeded faults, judged from outside; routine work, compared with Debian's", random_faults::run),
     ("engine-only", "status, doctor and timeline without Pacemaker", gray::engine_only),
     ("doctor", "quorate doctor finds faults, and sets the token timeout", doctor::run),
     ("report", "cibsecret distributes secrets; crm_report omits them", report::run),

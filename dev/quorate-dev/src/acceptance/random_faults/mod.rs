@@ -3,6 +3,8 @@
 //! A *round* is one seed on a new cluster. The seed fixes the [`plan`], but not the timing of the
 //! daemons. [`round`] carries the plan out on a [`cluster`], and gives the [`facts`] that it
 //! [observes](observe) to the [`judge`]. The plan, the facts and the judge do no I/O.
+//!
+//! A [`twin`] run compares our stack with Debian's instead.
 
 mod cluster;
 mod facts;
@@ -11,6 +13,7 @@ mod observe;
 mod plan;
 mod round;
 mod setup;
+pub(crate) mod twin;
 
 use std::io;
 use std::ops::Range;
@@ -23,20 +26,39 @@ use round::Round;
 
 /// The variable that selects the seeds: `N`, or `FIRST..END`.
 const SEEDS: &str = "QUORATE_FAULT_SEEDS";
-/// A split of two nodes with a witness, and the loss of one of three. Both rounds are short.
-const FIXED_SEEDS: [u64; 2] = [305, 69];
+/// The same for twin runs.
+const TWIN_SEEDS: &str = "QUORATE_TWIN_SEEDS";
+pub(super) const VARIABLES: [&str; 2] = [SEEDS, TWIN_SEEDS];
+/// The twin runs have a link that is down, a refresh in maintenance, and a restart by hand. The
+/// rounds have a split of two nodes with a witness, and the loss of one of three. All are short.
+const FIXED_SEEDS: [Seed; 4] = [(TWIN_SEEDS, 4), (TWIN_SEEDS, 19), (SEEDS, 305), (SEEDS, 69)];
 
 /// How long a failover may take if limits on time are checked.
 const TIME_LIMIT: Duration = Duration::from_secs(35);
 
+/// A seed, and the variable that selects it.
+pub(super) type Seed = (&'static str, u64);
+
+/// The seeds that the variables select. The fixed ones run only if neither variable is set.
+pub(super) fn selected_seeds() -> io::Result<Vec<Seed>> {
+    let mut selected = Vec::new();
+    for variable in VARIABLES {
+        let Ok(text) = std::env::var(variable) else { continue };
+        let seeds = parse_seeds(&text).ok_or_else(|| {
+            io::Error::other(format!(
+                "invalid {variable} `{text}`; expected a number or FIRST..END"
+            ))
+        })?;
+        selected.extend(seeds.map(|seed| (variable, seed)));
+    }
+    Ok(if selected.is_empty() { FIXED_SEEDS.into() } else { selected })
+}
+
 pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
-    let Ok(text) = std::env::var(SEEDS) else {
-        return FIXED_SEEDS.into_iter().try_for_each(|seed| run_seed(runner, seed));
-    };
-    let mut seeds = parse_seeds(&text).ok_or_else(|| {
-        io::Error::other(format!("invalid {SEEDS} `{text}`; expected a number or FIRST..END"))
-    })?;
-    seeds.try_for_each(|seed| run_seed(runner, seed))
+    selected_seeds()?.into_iter().try_for_each(|(variable, seed)| match variable {
+        TWIN_SEEDS => twin::run_seed(runner, seed),
+        _ => run_seed(runner, seed),
+    })
 }
 
 fn parse_seeds(text: &str) -> Option<Range<u64>> {

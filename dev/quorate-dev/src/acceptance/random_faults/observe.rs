@@ -27,7 +27,11 @@ pub(super) struct Process {
 
 impl Process {
     pub(super) fn is(&self, daemon: Daemon) -> bool {
-        self.command.starts_with(daemon.command())
+        self.runs(daemon.command())
+    }
+
+    pub(super) fn runs(&self, command: &str) -> bool {
+        self.command.starts_with(command)
     }
 
     pub(super) fn instance(&self) -> Option<Instance> {
@@ -43,8 +47,15 @@ impl Process {
 
 /// The processes of all hosts.
 pub(super) fn processes(lab: &Lab) -> std::io::Result<Vec<Process>> {
+    processes_of(lab.hosts().iter().filter_map(|it| Some((it.number, it.pid()?))))
+}
+
+/// Takes the number and the first process of each host.
+pub(super) fn processes_of(
+    hosts: impl Iterator<Item = (usize, u32)>,
+) -> std::io::Result<Vec<Process>> {
     let namespace = |pid: i64| fs::read_link(format!("/proc/{pid}/ns/pid")).ok();
-    let hosts = lab.hosts().iter().filter_map(|it| Some((namespace(it.pid()?.into())?, it.number)));
+    let hosts = hosts.filter_map(|(number, init)| Some((namespace(init.into())?, number)));
     let hosts: BTreeMap<PathBuf, usize> = hosts.collect();
     // The list is complete before any process is read, so a service that moves is not seen twice.
     let entries = fs_err::read_dir("/proc")?;

@@ -95,8 +95,9 @@ fn configuration(plan: &Plan) -> String {
     lines.join("\n")
 }
 
-fn all_are_online(layout: Layout) -> String {
-    let online = r#"<node .* online="true".* pending="false" unclean="false".* shutdown="false""#;
+pub(super) fn all_are_online(layout: Layout) -> String {
+    let online =
+        r#"<node .* online="true".* pending="false" unclean="false".* shutdown="false".*"member""#;
     format!("[ $(crm_mon --output-as=xml | grep -c '{online}') = {} ]", layout.size())
 }
 

@@ -20,10 +20,10 @@ const THEIRS: &str = "/var/opt/pacemaker-remoted";
 const PODMAN: &str = r#"#!/bin/sh
 /run/lab/bin/stand-in "$@" || exit
 [ "$1" = run ] || exit 0
-name=$(echo "$*" | grep -o 'b-podman-[0-9]' | head -n 1)
+name=$(echo "$*" | grep -o '[a-z]*-podman-[0-9]' | head -n 1)
 until /run/lab/bin/stand-in exec "$name" LISTENS; do sleep 0.5; done
 "#;
-const KEY: &str = "a key for tests, which is not a secret";
+pub(in super::super) const KEY: &str = "a key for tests, which is not a secret";
 
 /// The status and history of a cluster.
 #[derive(Debug, PartialEq, Eq)]
@@ -39,13 +39,7 @@ pub(in super::super) fn run(runner: &mut Runner) -> io::Result<()> {
         println!("SKIPPED: there is no {AGENT} (package resource-agents), so NO bundle is tested");
         return Ok(());
     }
-    let programs = runner.lab.shared().join("bin");
-    fs_err::create_dir_all(&programs)?;
-    fs_err::write(programs.join("stand-in"), include_str!("../../../agents/podman"))?;
-    fs_err::write(programs.join("podman"), PODMAN.replace("LISTENS", &listens(3121)))?;
-    for program in ["podman", "stand-in"] {
-        fs_err::set_permissions(programs.join(program), std::fs::Permissions::from_mode(0o755))?;
-    }
+    share_podman(&runner.lab)?;
 
     let ours = runner.lab.tree(1).to_owned();
     let mine = lifecycle(runner, None)?;
@@ -74,6 +68,18 @@ pub(in super::super) fn run(runner: &mut Runner) -> io::Result<()> {
     for ((when, mine), (_, other)) in mine.iter().zip(&other?) {
         let result = if mine == other { Ok(()) } else { Err(difference(mine, other)) };
         runner.verdict(&format!("Debian's cluster reports the same for a bundle {when}"), result);
+    }
+    Ok(())
+}
+
+/// Puts the substitute for podman into `/run/lab/bin`.
+pub(in super::super) fn share_podman(lab: &lab::Lab) -> io::Result<()> {
+    let programs = lab.shared().join("bin");
+    fs_err::create_dir_all(&programs)?;
+    fs_err::write(programs.join("stand-in"), include_str!("../../../agents/podman"))?;
+    fs_err::write(programs.join("podman"), PODMAN.replace("LISTENS", &listens(3121)))?;
+    for program in ["podman", "stand-in"] {
+        fs_err::set_permissions(programs.join(program), std::fs::Permissions::from_mode(0o755))?;
     }
     Ok(())
 }

@@ -40,7 +40,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
 }
 
 /// The path of Debian's remote daemon, either installed or unpacked.
-pub(super) fn remoted() -> String {
+pub(in super::super) fn remoted() -> String {
     std::env::var("QUORATE_REMOTED").unwrap_or_else(|_| "/usr/sbin/pacemaker-remoted".to_owned())
 }
 

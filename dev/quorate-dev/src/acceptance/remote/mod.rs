@@ -5,7 +5,7 @@
 //! have a separate scenario, [`bundles`].
 
 pub(super) mod bundles;
-mod debian;
+pub(super) mod debian;
 mod fenced;
 pub(super) mod host_events;
 mod ours;
