@@ -97,7 +97,8 @@ pub(super) fn obstacles(
         let is_broken =
             is_on(Setting::InvalidParameter) || is_configured(cluster, nodes, stays_broken);
         all.extend(is_on(Setting::Disabled).then_some(Obstacle::Disabled));
-        all.extend(is_on(Setting::Unmanaged).then_some(Obstacle::Unmanaged));
+        let is_unmanaged = is_on(Setting::Unmanaged) || is_on(Setting::OnlyMonitored);
+        all.extend(is_unmanaged.then_some(Obstacle::Unmanaged));
         all.extend(is_broken.then_some(Obstacle::InvalidParameter));
     }
     let is_held = |at| past.may_host(goal, at) && is_on(Setting::NodeMaintenance(at));

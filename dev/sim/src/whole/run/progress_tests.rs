@@ -82,14 +82,9 @@ fn a_minority_demotes_although_it_cannot_notify_a_remote_node() {
     let holder = run.cluster.all().find(|at| run.cluster.remotes.is_held(REMOTE, *at)).unwrap();
     let promoted =
         |run: &Run<()>| run.cluster.all().find(|at| run.cluster.hosts[*at].running.is_promoted());
-    if promoted(&run) == Some(holder) {
-        run.cluster.with_host(holder, |host, env| {
-            host.running.kill(CLONED);
-            admin::set_attribute(host, env, "master-e", "-INFINITY")
-        });
-        run.inject(Fault::Agent(holder, CLONED, "promote", AgentFault::Fails), seconds(30));
-        run.run_for(seconds(40));
-    }
+    ban_secretly(&mut run, CLONED, holder);
+    run.inject(Fault::Agent(holder, CLONED, "start", AgentFault::Fails), seconds(30));
+    run.run_for(seconds(10));
     let at = promoted(&run).unwrap();
     assert_ne!(at, holder);
     let other = run.cluster.all().find(|it| ![at, holder].contains(it)).unwrap();

@@ -54,6 +54,8 @@ impl<D: Driver> Run<D> {
     pub fn inject(&mut self, fault: Fault, span: Duration) {
         self.planned.push(Planned::new(fault, self.cluster.now(), span));
         self.change_faults();
+        self.driver.on_event(&mut self.cluster);
+        self.judge.check_events(&mut self.cluster);
     }
 
     /// Keeps the faults until the deadline. Returns the first violation.

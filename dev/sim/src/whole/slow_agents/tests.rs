@@ -6,6 +6,7 @@ use crate::stack::admin;
 use crate::stack::document::CLONED;
 use crate::stack::host::ADMIN;
 use crate::whole::commands::Setting;
+use crate::whole::machine::Power;
 use crate::whole::mix::{Cloned, Fencing, Mix};
 use crate::whole::run::Run;
 
@@ -55,9 +56,11 @@ fn a_node_is_fenced_and_joins_again_during_a_slow_start() {
         !run.cluster.hosts[*at].is_dc() && run.driver.running.iter().all(|it| it.at != *at)
     };
     let at = run.cluster.all().find(is_spare).unwrap();
-    run.inject(Fault::PowerCut(at), seconds(1));
+    run.inject(Fault::PowerCut(at), seconds(6));
     run.wait_for(|it| it.cluster.hosts.iter().any(|host| host.is_fencing()));
     assert!(is_slow(&run, "vm"));
+    run.wait_for(|it| it.cluster.hosts.iter().all(|host| !host.is_fencing()));
+    run.cluster.machines[at].power = Power::Off { until: run.cluster.now() };
     run.wait_for(|it| has_joined(&it.cluster, at));
     assert!(is_slow(&run, "vm"));
     assert_eq!(run.end(), None);

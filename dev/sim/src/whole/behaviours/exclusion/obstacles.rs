@@ -74,7 +74,12 @@ impl Obstacle {
         let is_free = |at: usize| {
             !Setting::Standby(at).is_on(cib) && !cluster.machines[at].condition.is_stopped
         };
-        let unmanaged = [Setting::Maintenance, Setting::Unmanaged, Setting::NodeMaintenance(node)];
+        let unmanaged = [
+            Setting::Maintenance,
+            Setting::Unmanaged,
+            Setting::OnlyMonitored,
+            Setting::NodeMaintenance(node),
+        ];
         let is_wanted = !Setting::Disabled.is_on(cib) && !Setting::InvalidParameter.is_on(cib);
         if cluster.mix.no_quorum == NoQuorum::Ignore {
             Some(Obstacle::QuorumIgnored)
