@@ -67,11 +67,11 @@ impl Past {
     ) -> impl Iterator<Item = (Delay, Duration)> + use<> {
         let mut all = Vec::new();
         let targets = cluster.mix.nodes as u32;
-        for slowness in nodes.iter().filter_map(|at| self.slowness.get(at)) {
-            // An action is lost, and then the stop after it.
-            all.extend(
-                slowness.has_hung.then_some((Delay::HungMember, JOIN_DELAY + LOST_ACTION * 2)),
-            );
+        let of_nodes = || nodes.iter().filter_map(|at| self.slowness.get(at));
+        let hung: Nodes = of_nodes().flat_map(|it| &it.hung).copied().collect();
+        // An action is lost, and then the stop after it.
+        all.extend(hung.iter().map(|_| (Delay::HungMember, JOIN_DELAY + LOST_ACTION * 2)));
+        for slowness in of_nodes() {
             all.extend(
                 slowness.devices_hung.then_some((Delay::HungDevice, DEVICE_TIMEOUT * targets)),
             );

@@ -311,6 +311,10 @@ impl Judge {
         let facts = Facts::read(cluster);
         self.follow_failures(cluster);
         self.past.follow(cluster, &self.goals);
+        // A phase with unchanged faults may have moved the end of the hang.
+        if cluster.all().any(|at| cluster.hangs(at)) {
+            self.daemon_failed = self.daemon_failed.max(Some(cluster.now()));
+        }
         self.availability.check(cluster, &facts, &self.past, self.steady_since);
         self.follow_calm(cluster, &facts);
         if let Some(ring) = &self.calm {

@@ -15,7 +15,8 @@ use crate::stack::agents::AgentFault;
 /// What may slow down the cluster's work on a node. A calm ring ends it.
 #[derive(Default)]
 pub(super) struct Slowness {
-    pub has_hung: bool,
+    /// The members of its ring that have hung, which may include itself.
+    pub hung: Nodes,
     pub devices_hung: bool,
     /// By resource and action.
     pub agents: BTreeMap<(String, String), AgentFault>,
@@ -102,11 +103,13 @@ impl Past {
             self.locks.extend(hosted.into_iter().map(|it| (*it, at)));
         }
         for (at, host) in cluster.hosts.iter().enumerate() {
-            let slowness = self.slowness.entry(at).or_default();
             if cluster.hangs(at) {
-                slowness.has_hung = true;
+                for member in ring_of(cluster, at) {
+                    self.slowness.entry(member).or_default().hung.insert(at);
+                }
                 self.interrupted.insert(at, now);
             }
+            let slowness = self.slowness.entry(at).or_default();
             slowness.devices_hung |= host.devices_hang;
             for (resource, action, fault) in host.running.faults() {
                 slowness.agents.insert((resource.to_owned(), action.to_owned()), fault);

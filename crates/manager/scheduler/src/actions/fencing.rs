@@ -85,7 +85,7 @@ impl Scheduler {
     }
 
     /// sbd does not reset a node after a clean shutdown. Lost nodes may have quorum and rely on
-    /// that reset, and cannot be told that unmanaged resources would stay active.
+    /// that reset, and cannot learn that unmanaged resources would stay active.
     fn must_stay_for_sbd(&self, node: NodeIx) -> bool {
         let cluster = &self.cluster;
         let is_lost = |it: NodeIx| {

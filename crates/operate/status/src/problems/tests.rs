@@ -579,7 +579,7 @@ fn random_clusters_give_complete_sentences() {
 #[test]
 fn survive_agrees_with_the_problems() {
     let survive = |cluster: &Cluster| {
-        let input = scheduler::Input { now: NOW, ..Default::default() };
+        let input = Input { now: NOW, ..Default::default() };
         let baseline = crate::survival::baseline(
             &cluster.cib().into(),
             input,
