@@ -8,16 +8,13 @@ use agents::exit_status::{ExecStatus, ocf};
 use agents::{Call, Outcome, systemd};
 use base::Time;
 
-use super::document::CLONED;
+use super::document::{CLONED, SCORES};
 use super::steps::Steps;
 
 /// The agents reject this parameter if it is `true`.
 pub(crate) const INVALID: &str = "invalid";
 /// Likewise, for a change on trial.
 pub(crate) const BROKEN: &str = "broken";
-
-/// If it is `true`, the agent sets its promotion score in each action.
-pub(crate) const SCORES: &str = "scores";
 
 /// A fault injected into an action.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

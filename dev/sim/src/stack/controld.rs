@@ -6,20 +6,24 @@ use std::time::Duration;
 
 use base::{NodeId, Time};
 use cib::fencing::watchdog::Sbd;
+use events::{Draft, EventData, Record, recorder};
 use pacemaker::cluster::group::{self, Event as GroupEvent, Group};
 use pacemaker::controld::core::{Controller, Input, Setup};
 use pacemaker::controld::fencing::FencerReply;
 use pacemaker::controld::output::{Output, Service};
 use pacemaker::controld::transition::throttle::Sample;
 use pacemaker::journal::drafts;
+use pacemaker::journal::observer::Observer;
 use pacemaker::pacemakerd::Daemon as Child;
 use pacemaker_client::cib::calls::{Calls, Event, read_event};
 use pacemaker_client::cib::{Op, Request, call};
 use pacemaker_client::fenced::options;
+use scheduler::decision::Decision;
 use xml::Element;
 
-use super::engine::{CpgRequest, Daemon, EngineEvent};
+use super::engine::{CpgRequest, Daemon, EngineEvent, id_of};
 use super::host::{CONTROLD, Env, Host, Port, Queued, Supervision};
+use super::journal::wall_time;
 use super::remotes::LinkEvent;
 
 /// The retry delay while the attribute manager is down.
@@ -445,5 +449,86 @@ impl Host {
         }
         self.drain_controld(env);
         self.send_updates(env);
+    }
+
+    // --- the journal ----------------------------------------------------------------------------
+
+    /// Only whole nodes keep a journal.
+    pub(crate) fn start_journal(&mut self, env: &Env<'_>) {
+        if self.supervision == Supervision::Fixed {
+            return;
+        }
+        let journal = &mut self.journal;
+        let core = recorder::Recorder::new(env.now, id_of(self.at), &self.name, &journal.records);
+        journal.cores = Some((Observer::default(), core));
+        let was_reset = std::mem::take(&mut journal.was_reset);
+        let unclean =
+            |last_alive| Draft::new(EventData::UncleanStart { last_alive, watchdog: None });
+        let draft = journal.alive.filter(|_| was_reset).map(unclean);
+        self.record(env, draft);
+    }
+
+    pub(crate) fn stop_journal(&mut self, env: &Env<'_>) {
+        self.observe(env, Observer::on_exit);
+        self.feed_recorder(env, [recorder::Input::Shutdown]);
+        self.journal.alive = None;
+    }
+
+    /// Call it before the controller reacts, so that causes come first.
+    pub(crate) fn observe(
+        &mut self,
+        env: &Env<'_>,
+        derive: impl FnOnce(&mut Observer, &Group) -> Vec<recorder::Input>,
+    ) {
+        let side = self.daemons.as_ref().and_then(|it| it.controld.as_ref());
+        if let Some(((observer, _), side)) = self.journal.cores.as_mut().zip(side) {
+            let inputs = derive(observer, &side.core.group);
+            self.record_inputs(env, inputs);
+        }
+    }
+
+    pub(crate) fn record(&mut self, env: &Env<'_>, draft: Option<Draft>) {
+        self.record_inputs(env, Vec::from_iter(draft.map(recorder::Input::Draft)));
+    }
+
+    pub(crate) fn record_decision(
+        &mut self,
+        env: &Env<'_>,
+        mut decision: Decision,
+        transition: u32,
+    ) {
+        let settled = decision.settled.take();
+        self.record(env, Some(Draft::new(decision.event(transition, None))));
+        self.record(env, settled.map(Draft::new));
+    }
+
+    /// Drafts come with the time of the real clock.
+    fn record_inputs(&mut self, env: &Env<'_>, inputs: Vec<recorder::Input>) {
+        let at = wall_time(env.clock, env.now);
+        let dated = |input| match input {
+            recorder::Input::Draft(draft) => recorder::Input::Draft(Draft { at, ..draft }),
+            other => other,
+        };
+        self.feed_recorder(env, inputs.into_iter().map(dated));
+    }
+
+    pub(crate) fn feed_recorder(
+        &mut self,
+        env: &Env<'_>,
+        inputs: impl IntoIterator<Item = recorder::Input>,
+    ) {
+        let (runs, journal) = (self.controller().is_some(), &mut self.journal);
+        let Some((_, core)) = journal.cores.as_mut().filter(|_| runs) else { return };
+        journal.alive = Some(wall_time(env.clock, env.now));
+        inputs.into_iter().for_each(|input| core.handle_input(env.now, input));
+        core.handle_timeout(env.now);
+        while let Some(output) = core.poll_output() {
+            match output {
+                recorder::Output::Store(line) => {
+                    journal.records.extend(Record::decode(line.as_bytes()))
+                }
+                recorder::Output::Send(message) => journal.unsent.push(message),
+            }
+        }
     }
 }

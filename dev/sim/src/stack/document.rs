@@ -5,13 +5,14 @@ use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use xml::Element;
 
-use super::agents::SCORES;
-
 const DUMMY: &str = "ocf:heartbeat:Dummy";
 
 /// The clone's primitive: it runs everywhere.
 pub(crate) const CLONED: &str = "e";
 pub(crate) const CLONE: &str = "k";
+
+/// If it is `true`, the agent sets its promotion score in each action.
+pub(crate) const SCORES: &str = "scores";
 
 /// Characters that a serializer might escape differently or drop.
 const SPECIAL_CHARS: [char; 32] = [

@@ -437,7 +437,12 @@ impl Host {
 
     fn run_fence_agent(&mut self, env: &mut Env<'_>, job: u64, input: &str, timeout: Duration) {
         let Some(pid) = self.fenced().map(|side| side.pid) else { return };
-        let agent_run = power::agent_run(input, timeout, self, env.random);
+        let reach = power::Reach {
+            hosts: self.hosts,
+            unreachable_devices: &self.unreachable_devices,
+            devices_hang: self.devices_hang,
+        };
+        let agent_run = power::agent_run(input, timeout, &reach, env.random);
         self.next_id += 1;
         let port = Port::FenceAgent(self.next_id);
         for (after, power_action) in agent_run.power_actions {

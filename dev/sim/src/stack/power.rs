@@ -10,15 +10,13 @@
 //! | `supply` | 1 or 2: controls only this power supply of the host (default: both) |
 //! | `mood` | `works`, `fails`, `hangs`, `flaky` (fails at random), `off-only` (cannot power on) |
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use agents::exit_status::Ended;
 use agents::fence::Capabilities;
 use rand::RngExt;
 use rand::rngs::StdRng;
-
-use super::host::Host;
 
 /// A fence device switches a host's power on or off.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -57,11 +55,19 @@ pub(crate) fn host_of(name: &str) -> Option<usize> {
     name.strip_prefix('n')?.parse::<usize>().ok()?.checked_sub(1)
 }
 
+/// What the agents of one host can reach.
+pub(crate) struct Reach<'a> {
+    pub(crate) hosts: usize,
+    pub(crate) unreachable_devices: &'a BTreeSet<String>,
+    /// Whether the agents of those devices time out.
+    pub(crate) devices_hang: bool,
+}
+
 /// Simulates an agent on a host. `input` is the agent's standard input, with `name=value` lines.
 pub(crate) fn agent_run(
     input: &str,
     timeout: Duration,
-    host: &Host,
+    host: &Reach<'_>,
     random: &mut StdRng,
 ) -> AgentRun {
     let words: BTreeMap<&str, &str> =

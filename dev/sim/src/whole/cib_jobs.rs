@@ -4,7 +4,9 @@
 //! stay undone. The `rules` see each step.
 
 mod change;
+mod command;
 mod drain;
+mod peace;
 mod plan;
 mod revert;
 #[cfg(test)]
@@ -30,9 +32,10 @@ use status::turn::{Holder, Stage, Turn};
 use xml::Element;
 
 use self::change::Change;
+use self::command::{Command, Work};
 use self::rules::Rules;
 pub(super) use self::rules::{keeps_off, may_end_standby, stays_broken};
-use self::terminal::{Command, Terminal, Then, Work};
+use self::terminal::{Terminal, Then};
 use super::cluster::{Cause, Cluster, Event};
 use super::coverage::Rare;
 use super::driver::Driver;

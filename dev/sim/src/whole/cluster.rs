@@ -78,7 +78,7 @@ pub(super) enum Event {
     /// An administrator has changed a setting in its CIB.
     SettingChanged,
     /// Which one, and to which value.
-    Sets(super::commands::Setting, bool),
+    Sets(super::setting::Setting, bool),
     Scheduled,
     /// A job does something that may stop or move a service.
     JobActs,

@@ -1,9 +1,6 @@
 //! What the administrator does, and how the CIB shows it.
 
-use std::collections::BTreeSet;
-
 use ::admin::cleanup::Cleanup;
-use base::Time;
 use generate::parts::{element, list, pairs};
 use pacemaker_client::cib::Op;
 use status::jobs::Job;
@@ -11,29 +8,11 @@ use status::turn::{Stage, Turn};
 use xml::Element;
 
 use super::cluster::{Cluster, Event};
-use super::facts::{has_joined, ring_of};
 use super::mix::{SERVICE, pick};
-use super::obstacles::configuration;
-use super::past::Past;
+pub(super) use super::setting::Setting;
 use crate::stack::admin::{self, has_node_attribute, value_in};
 use crate::stack::agents::INVALID;
 use crate::stack::host::ADMIN;
-
-/// Something that the administrator turns on for a while.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Setting {
-    Maintenance,
-    NodeMaintenance(usize),
-    Standby(usize),
-    /// These four apply to [`SERVICE`].
-    Unmanaged,
-    /// `is-managed=false`, with which the monitor keeps running.
-    OnlyMonitored,
-    Disabled,
-    InvalidParameter,
-    /// The job of a `quorate maintain` whose command hangs.
-    Turn,
-}
 
 impl Setting {
     pub fn all(nodes: usize) -> impl Iterator<Item = Setting> {
@@ -163,41 +142,6 @@ pub(super) fn refresh(cluster: &mut Cluster) {
             admin::refresh(host, env, SERVICE, &node.name, node.online);
         }
     });
-}
-
-/// Cleans up the failures that have really happened and never expire, so that any other fail count
-/// remains. Returns whether there were any. `cleaned` has those of earlier calls.
-pub(super) fn clean_up_failures(
-    cluster: &mut Cluster,
-    past: &Past,
-    cleaned: &mut BTreeSet<(usize, String, Time)>,
-) -> bool {
-    let nodes = 0..cluster.mix.nodes;
-    if cluster.mix.expires
-        || !nodes
-            .clone()
-            .all(|at| has_joined(cluster, at) && ring_of(cluster, at).len() == nodes.end)
-    {
-        return false;
-    }
-    let mut has_cleaned = false;
-    for at in nodes {
-        let running = &cluster.hosts[at].running;
-        let mut failed = Vec::from_iter(running.failures().map(|it| (it.0.to_owned(), it.2)));
-        if past.was_interrupted(at) {
-            let resources = configuration(cluster, at).at(&["configuration", "resources"]);
-            let all = resources.into_iter().flat_map(Element::descendants);
-            let ids = all.filter(|it| it.name() == "primitive").filter_map(Element::id);
-            failed.extend(ids.map(|id| (id.to_owned(), Time::ZERO)));
-        }
-        for (id, when) in failed.into_iter().filter(|it| cleaned.insert((at, it.0.clone(), it.1))) {
-            cluster
-                .log(format_args!("the administrator cleans up {id} on n{}, of {when:?}", at + 1));
-            cluster.with_host(at, |host, env| admin::clean_up(host, env, &id, &host.name.clone()));
-            has_cleaned = true;
-        }
-    }
-    has_cleaned
 }
 
 pub(super) fn has_failed_stop(cib: &Element, id: &str) -> bool {

@@ -14,7 +14,7 @@ use super::cluster::Cluster;
 use super::coverage::{Exception, Rare};
 use super::facts::{Claim, Facts, Nodes, claim, has_joined, reaches_witness};
 use super::mix::{Votes, millis, seconds};
-use super::witness::ledger::Version;
+use super::receipts::Version;
 use crate::node::Seen;
 use crate::rule::Rule;
 

@@ -1,19 +1,13 @@
 //! What is true at one moment, whatever the nodes believe.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
 use pacemaker::controld::fsm::State;
 
 use super::cluster::Cluster;
 use super::mix::{Fencing, Votes, millis};
+pub(super) use super::nodes::{Nodes, names};
 use crate::node::Seen;
-
-pub(super) type Nodes = BTreeSet<usize>;
-
-pub(super) fn names(nodes: &Nodes) -> String {
-    Vec::from_iter(nodes.iter().map(|at| format!("n{}", at + 1))).join("+")
-}
 
 /// The members that a node's engine has.
 pub(super) fn ring_of(cluster: &Cluster, at: usize) -> Nodes {

@@ -9,7 +9,7 @@ use rand::RngExt;
 
 use super::cluster::{Cluster, death};
 use super::commands::{self, Setting};
-use super::host_events::HostEvent;
+use super::host_events::{self, HostEvent};
 use super::machine::Condition;
 use super::mix::{Cloned, Fencing, Mix, SERVICE, millis, pick, seconds};
 use super::witness::State;
@@ -294,6 +294,12 @@ pub(super) fn draw(cluster: &mut Cluster, family: Family) -> Vec<Planned> {
             &[Setting::Disabled, Setting::InvalidParameter, Setting::Turn],
         ))),
     }
+}
+
+/// Draws everyday work on the hosts, or a crash. It begins after `delay`.
+pub(super) fn draw_routine(cluster: &mut Cluster, delay: Duration) -> Vec<Planned> {
+    let events = host_events::draw_routine(cluster, delay).into_iter();
+    events.map(|(event, at)| Planned::new(Fault::Event(event), at, Duration::ZERO)).collect()
 }
 
 /// Does what a fault does only at its start.

@@ -6,11 +6,11 @@ mod tests;
 use std::time::Duration;
 
 use agents::watch::Change;
+use base::Time;
 use rand::RngExt;
 use rand::rngs::StdRng;
 
 use super::cluster::Cluster;
-use super::faults::{Fault, Planned};
 use super::mix::{Mix, SERVICE, millis, pick};
 use crate::stack::agents::Gap;
 
@@ -39,7 +39,7 @@ fn draw_change(random: &mut StdRng, mix: &Mix) -> Change {
 }
 
 /// Draws everyday work on the hosts, or a crash. It begins after `delay`.
-pub(super) fn draw_routine(cluster: &mut Cluster, delay: Duration) -> Vec<Planned> {
+pub(super) fn draw_routine(cluster: &mut Cluster, delay: Duration) -> Vec<(HostEvent, Time)> {
     use Change::*;
     let (from, mix, random) = (cluster.now() + delay, &cluster.mix, &mut cluster.random);
     let event = match random.random_range(0..10) {
@@ -56,8 +56,7 @@ pub(super) fn draw_routine(cluster: &mut Cluster, delay: Duration) -> Vec<Planne
     };
     let end = matches!(event, HostEvent::GapBegins(..))
         .then(|| (HostEvent::GapEnds, from + millis(random.random_range(100..GAP_MAX_MS))));
-    let all = [(event, from)].into_iter().chain(end);
-    all.map(|(event, at)| Planned::new(Fault::Event(event), at, Duration::ZERO)).collect()
+    [(event, from)].into_iter().chain(end).collect()
 }
 
 /// A copy that a monitor has found becomes the service once no other host has that. From then on,

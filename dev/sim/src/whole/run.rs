@@ -22,8 +22,9 @@ use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 
 use super::cib_jobs::CibJobs;
+use super::cleanup::clean_up_failures;
 use super::cluster::Cluster;
-use super::commands::{self, Setting};
+use super::commands::Setting;
 use super::coverage::{Coverage, Exception};
 use super::delays::recovery_time;
 use super::driver::Driver;
@@ -31,7 +32,6 @@ use super::extra::Extra;
 use super::facts::Facts;
 use super::faults::{self, Family, Fault, Planned};
 use super::goals::Goal;
-use super::host_events;
 use super::judge::Judge;
 use super::mix::{Mix, millis, pick, seconds};
 use super::node_jobs::NodeJobs;
@@ -160,7 +160,7 @@ impl<D: Driver> Run<D> {
             let most = pick(random, &[10, 2000, 10_000]);
             let pause = millis(random.random_range(0..most));
             if self.cluster.random.random_bool(0.3) {
-                self.planned.extend(host_events::draw_routine(&mut self.cluster, pause / 2));
+                self.planned.extend(faults::draw_routine(&mut self.cluster, pause / 2));
             }
             self.run_for(pause);
         }
@@ -169,7 +169,7 @@ impl<D: Driver> Run<D> {
     /// Lets an administrator work on the hosts, in half of the calls.
     fn draw_routine(&mut self) {
         if self.cluster.random.random() {
-            self.planned.extend(host_events::draw_routine(&mut self.cluster, Duration::ZERO));
+            self.planned.extend(faults::draw_routine(&mut self.cluster, Duration::ZERO));
             self.run_for(seconds(3));
         }
     }
@@ -341,8 +341,7 @@ impl<D: Driver> Run<D> {
         while !self.has_failed() {
             self.run_for(seconds(5));
             self.await_calm();
-            let is_cleaning =
-                commands::clean_up_failures(&mut self.cluster, self.judge.past(), &mut cleaned);
+            let is_cleaning = clean_up_failures(&mut self.cluster, self.judge.past(), &mut cleaned);
             let (now, cluster) = (self.cluster.now(), &mut self.cluster);
             cluster.remotes.power_on(REMOTE);
             let (hosts, remotes, has_remote) =

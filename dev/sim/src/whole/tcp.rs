@@ -6,7 +6,7 @@ use std::time::Duration;
 use base::Time;
 use witness::server::Id;
 
-use super::witness::ledger::Receipts;
+use super::receipts::Receipts;
 
 pub(super) enum Segment {
     Open,

@@ -130,7 +130,7 @@ impl Voter {
 
     /// `quorate cluster force-quorum` in a ring with these members.
     #[cfg(test)]
-    pub fn force(&mut self, now: Time, members: &super::facts::Nodes, path: &mut Path) {
+    pub fn force(&mut self, now: Time, members: &super::nodes::Nodes, path: &mut Path) {
         path.receipts.forced = Some(members.clone());
         self.session
             .handle_input(now, Input::Force(members.iter().map(|at| id_of(*at).0).collect()));

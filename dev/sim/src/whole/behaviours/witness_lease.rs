@@ -20,7 +20,8 @@ use crate::whole::entitlement::{
 };
 use crate::whole::facts::{Claim, Nodes, claim, names, reaches_witness, ring_of};
 use crate::whole::mix::{millis, seconds};
-use crate::whole::witness::ledger::{Decision, Reported, Version};
+use crate::whole::receipts::Version;
+use crate::whole::witness::ledger::{Decision, Reported};
 
 const MUST: Rule = Rule::MustAct(Behaviour::WitnessLease);
 const MAY: Rule = Rule::MayAct(Behaviour::WitnessLease);

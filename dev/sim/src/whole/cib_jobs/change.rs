@@ -1,6 +1,8 @@
 //! The changes that `quorate apply` and `quorate move` make to the service.
 
 use generate::parts::{element, pairs};
+use plans::trial::Trial;
+use status::jobs::Job;
 use xml::Element;
 
 use crate::stack::admin::value_in;
@@ -82,4 +84,8 @@ pub(super) fn add_move(cib: &mut Element, to: usize) {
 
 pub(super) fn has_move(cib: &Element) -> bool {
     location(cib, MOVE).is_some()
+}
+
+pub(super) fn trial_of(cib: &Element) -> Option<Trial> {
+    Trial::of(cib).expect("the trial is readable")
 }

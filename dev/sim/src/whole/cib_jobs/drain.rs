@@ -11,7 +11,7 @@ use status::turn::{Holder, Progress, Stage, Turn};
 use xml::Element;
 
 use super::change::{has_failures, places};
-use super::rules::Peace;
+use super::peace::Peace;
 use super::turn_of;
 use crate::rule::{Behaviour, Rule};
 use crate::stack::document::CLONED;

@@ -6,7 +6,7 @@ use status::jobs::has_any;
 use status::turn::Holder;
 use xml::Element;
 
-use super::terminal::Command;
+use super::command::Command;
 use super::turn_of;
 use crate::rule::Rule;
 use crate::stack::steps::{Step, Task};

@@ -7,8 +7,8 @@ use base::Time;
 use plans::Seen;
 use xml::Element;
 
-use super::change::{Change, has_failures, places, version};
-use super::rules::{Peace, trial_of};
+use super::change::{Change, has_failures, places, trial_of, version};
+use super::peace::Peace;
 use crate::rule::{Behaviour, Rule};
 use crate::stack::steps::{Answer, Step, Task};
 use crate::whole::cluster::{Cluster, Event};

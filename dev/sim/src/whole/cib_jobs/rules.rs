@@ -9,7 +9,6 @@ use plans::deletion::Deletion;
 use plans::failover_test::FailoverTest;
 use plans::jobs::Step;
 use plans::relocation::Relocation;
-use plans::trial::Trial;
 use plans::unit_tasks::UnitTasks;
 use status::jobs::Job;
 use status::model::NodeState;
@@ -17,11 +16,12 @@ use status::problems::Kind;
 use status::turn::{Holder, Progress, Stage};
 use xml::Element;
 
-use super::change::{Change, has_move, version};
+use super::change::{Change, has_move, trial_of, version};
+use super::command::Command;
 use super::drain::Drain;
+use super::peace::Peace;
 use super::plan::Plan;
 use super::revert::Revert;
-use super::terminal::Command;
 use super::{TIMEOUT_S, turn_of};
 use crate::rule::Rule;
 use crate::stack::power::host_of;
@@ -45,17 +45,6 @@ const AT_WORK: Exception = Exception {
     when: "a node is drained by hand, or the program of `maintain` runs there",
 };
 
-/// How long the cluster has been left alone.
-#[derive(Clone, Copy, Default)]
-pub(super) struct Peace {
-    /// The time of the last command, or the last round with a fault or a missing node.
-    pub since: Time,
-    /// Whether no fault lasts, and all nodes have joined one ring.
-    pub lasts: bool,
-    /// Whether the ring has also dealt with all faults, and has nothing to do.
-    pub is_calm: bool,
-}
-
 #[derive(Default)]
 pub(super) struct Rules {
     peace: Peace,
@@ -69,10 +58,6 @@ pub(super) struct Rules {
     /// The time of the last command or fault.
     disturbed: Time,
     writes: u32,
-}
-
-pub(super) fn trial_of(cib: &Element) -> Option<Trial> {
-    Trial::of(cib).expect("the trial is readable")
 }
 
 /// On trial, a broken change excuses nothing. The rules for the `revert` check each end of a trial.

@@ -12,7 +12,8 @@ use status::jobs::Job;
 use status::turn::{Holder, Process, Progress, Stage};
 use xml::Element;
 
-use super::change::{self, Change};
+use super::change;
+use super::command::{Command, Work};
 use super::rules::Rules;
 use super::{TIMEOUT_S, service, turn_of};
 use crate::whole::cluster::Cluster;
@@ -23,32 +24,6 @@ const OWNER: &str = "root";
 /// How long a command tries to begin its job.
 const WAIT_S: u32 = 60;
 const WORK_S: u64 = 3;
-
-/// What the program of `quorate maintain` does.
-#[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) enum Work {
-    Succeeds,
-    Reboots,
-    Fails,
-    Hangs,
-}
-
-#[derive(Clone, Copy, Debug)]
-pub(super) enum Command {
-    Apply(Change),
-    Move(usize),
-    AddService {
-        is_broken: bool,
-    },
-    RemoveService,
-    TestService,
-    Drain(usize),
-    Maintain(Work),
-    /// Of the node that has the turn.
-    Undrain,
-    /// Of any one job.
-    Cancel,
-}
 
 pub(super) enum Then {
     Continue,

@@ -9,6 +9,7 @@ use crate::stack::agents::AgentFault;
 use crate::stack::host::ADMIN;
 use crate::whole::cib_jobs::CibJobs;
 use crate::whole::commands::Setting;
+use crate::whole::faults::Fault;
 use crate::whole::mix::{BOUND, seconds};
 use crate::whole::run::Run;
 
