@@ -142,7 +142,12 @@ impl Availability {
             count_sick_host(cluster, past, goal);
         }
         cluster.found.applies(Rule::ServiceDown, self.is_due);
-        cluster.found.applies(Rule::ExclusionHarms, !facts.excluded.is_empty());
+        let has_excluded = cluster.found.applies(Rule::ExclusionHarms, !facts.excluded.is_empty());
+        let lacks_excluded = |ring: &Nodes| {
+            ring.is_disjoint(&facts.excluded) && ring.iter().all(|at| !cluster.is_quorate(*at))
+        };
+        let is_needed = has_excluded && facts.rings.iter().any(lacks_excluded);
+        cluster.found.reach(Rare::ExcludedNeeded, is_needed);
         self.status.on_round(cluster, facts, &self.goals, from);
     }
 
