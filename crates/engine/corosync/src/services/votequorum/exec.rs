@@ -78,6 +78,7 @@ impl Votequorum {
         // This node's own message may be from an earlier ring, and must not restore a lost vote.
         let device = flag::QDEVICE_REGISTERED | flag::QDEVICE_ALIVE | flag::QDEVICE_CAST_VOTE;
         let kept = if is_us { device } else { 0 };
+        let is_outdated = (info.flags ^ node.flags) & kept != 0;
         node.flags = info.flags & !kept | node.flags & kept;
         node.votes = info.votes;
         node.state = NodeState::Member;
@@ -116,6 +117,11 @@ impl Votequorum {
             && info.flags & flag::QUORATE != 0
         {
             self.set_wfa_status(ctx, false);
+        }
+        // The messages of a synchronisation overtake queued ones. So the other members may now count
+        // a vote that this node has lost, and with `master_wins` that gives them quorum.
+        if is_outdated {
+            self.send_nodeinfo_us(ctx);
         }
         Some(())
     }

@@ -254,10 +254,15 @@ fn a_quorum_device_brings_a_vote() {
     let had = flag::QDEVICE_REGISTERED | flag::QDEVICE_ALIVE | flag::QDEVICE_CAST_VOTE;
     let (now, payload, group) =
         (cluster.now, &wire::nodeinfo(1, 1, 3, had), crate::engine::GROUP_SERVICES);
-    cluster
-        .engine(1)
-        .handle_input(now, Input::Delivery { from: NodeId(1), group, payload, swapped: false });
+    for node in [1, 2] {
+        let input = Input::Delivery { from: NodeId(1), group, payload, swapped: false };
+        cluster.engine(node).handle_input(now, input);
+    }
     assert_eq!(info(&mut cluster, 1), [3, 3, 2, 2, lost]);
+    // The other member must not keep counting that vote either.
+    cluster.connect(2, 5, ServiceId::Votequorum);
+    let answer = cluster.ask(2, 5, corosync_client::votequorum::info_request(NodeId(1))).remove(0);
+    assert_eq!(Fields::new(&answer).u32(52), Some(lost));
 }
 
 #[test]
