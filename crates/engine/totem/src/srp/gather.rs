@@ -188,6 +188,9 @@ impl Srp {
 
     fn process_join(&mut self, now: Time, header_nodeid: u32, join: &Join) {
         self.note_leave(header_nodeid, join);
+        if !self.memb.contains(&join.system_from) {
+            self.gathering.note_foreign_list(join);
+        }
         if self.gathering.has_same_lists(join) {
             if header_nodeid != 0 {
                 self.gathering.note_agreement(join.system_from);
@@ -397,7 +400,11 @@ impl Srp {
         let mut silent = self.gathering.unresponsive();
         let Standing { doubted, blameless, .. } = &self.exclusion.standing;
         let others = || self.gathering.candidates().into_iter().filter(|node| *node != self.me);
-        if silent.iter().all(|node| blameless.contains(node))
+        // The loss of a member must not wait for another round.
+        let are_foreign = silent.iter().all(|node| !self.memb.contains(node));
+        if let Some(fewer) = self.gathering.compromise(&silent).filter(|_| are_foreign) {
+            silent = fewer;
+        } else if silent.iter().all(|node| blameless.contains(node))
             && others().all(|node| doubted.contains(&node))
         {
             // Corosync would believe this node, and drop the healthy one.

@@ -7,7 +7,7 @@ use crate::wire::{Join, MAX_PROCESSORS};
 use base::{NodeId, Time};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 /// The join interval doubles, but only up to this fraction of the consensus timeout. Without the
@@ -48,6 +48,8 @@ pub(super) struct Gathering {
     pub(super) leavers: BTreeSet<NodeId>,
     /// Members that have sent from another ring, and so may have restarted.
     pub(super) in_other_ring: BTreeSet<NodeId>,
+    /// The latest failed list of each node that is not a member.
+    foreign_failed: BTreeMap<NodeId, Vec<NodeId>>,
     /// The consensus timeout begins at this time at the earliest.
     pub(super) consensus_from: Time,
     pub(super) highest_ring_seq: u64,
@@ -65,6 +67,7 @@ impl Gathering {
             rng: StdRng::seed_from_u64(seed),
             leavers: BTreeSet::new(),
             in_other_ring: BTreeSet::new(),
+            foreign_failed: BTreeMap::new(),
             consensus_from: Time::ZERO,
             highest_ring_seq: ring_seq,
         }
@@ -82,6 +85,7 @@ impl Gathering {
         self.failed_list.clear();
         self.consensus.clear();
         self.in_other_ring.clear();
+        self.foreign_failed.clear();
         self.consensus_from = Time::ZERO;
     }
 
@@ -198,6 +202,28 @@ impl Gathering {
     /// The candidates that have not agreed.
     pub(super) fn unresponsive(&self) -> Vec<NodeId> {
         self.candidates().into_iter().filter(|node| !self.consensus.contains(node)).collect()
+    }
+
+    /// Call it for a join message from a node that is not a member.
+    pub(super) fn note_foreign_list(&mut self, join: &Join) {
+        if self.proc_list.contains(&join.system_from) {
+            self.foreign_failed.insert(join.system_from, join.failed_list.clone());
+        }
+    }
+
+    /// The smallest part of the `silent` nodes without which another of them agrees.
+    ///
+    /// Two nodes of other rings that do not reach each other list each other as failed, so neither
+    /// agrees with this node. If it failed both, every merge would end with the same small rings.
+    pub(super) fn compromise(&self, silent: &[NodeId]) -> Option<Vec<NodeId>> {
+        let lists = silent.iter().filter_map(|node| self.foreign_failed.get(node));
+        let lists = lists.filter(|failed| subset(&self.failed_list, failed));
+        lists
+            .map(|all| {
+                Vec::from_iter(all.iter().copied().filter(|it| !self.failed_list.contains(it)))
+            })
+            .filter(|more| !more.is_empty() && subset(more, silent))
+            .min_by_key(Vec::len)
     }
 
     pub(super) fn fail(&mut self, node: NodeId) {
