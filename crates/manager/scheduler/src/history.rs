@@ -49,16 +49,8 @@ pub(crate) fn cmp_ops_on(a: &Element, b: &Element, same_node: bool) -> Ordering 
     if call_a >= 0 && call_b >= 0 {
         return change(a).cmp(&change(b));
     }
-    // The transition number and the controller's UUID, from
-    // `STATUS:RC;ACTION:TRANSITION:TARGET_RC:UUID`.
-    let magic = |op: &Element| -> Option<(i64, String)> {
-        let key = op.get("transition-magic")?.split_once(';')?.1;
-        let mut fields = key.split(':');
-        let id = fields.nth(1).and_then(scan_int)?;
-        Some((id, fields.nth(1)?.trim().to_owned()))
-    };
     let pending = |a_pending: bool| if a_pending { Ordering::Greater } else { Ordering::Less };
-    match (magic(a), magic(b)) {
+    match (transition_of(a), transition_of(b)) {
         (Some((id_a, uuid_a)), Some((id_b, uuid_b))) => {
             if uuid_a != uuid_b || id_a == id_b {
                 pending(call_a == -1)
@@ -69,6 +61,20 @@ pub(crate) fn cmp_ops_on(a: &Element, b: &Element, same_node: bool) -> Ordering 
         }
         _ => Ordering::Equal,
     }
+}
+
+/// The transition number and the controller's UUID, from `STATUS:RC;ACTION:TRANSITION:TARGET_RC:UUID`.
+fn transition_of(op: &Element) -> Option<(i64, &str)> {
+    let key = op.get("transition-magic")?.split_once(';')?.1;
+    let mut fields = key.split(':');
+    let id = fields.nth(1).and_then(scan_int)?;
+    Some((id, fields.nth(1)?.trim()))
+}
+
+/// Whether one DC has initiated both operations, and `op` in a later transition.
+pub(crate) fn is_in_later_transition(op: &Element, than: &Element) -> bool {
+    let both = transition_of(op).zip(transition_of(than));
+    both.is_some_and(|(op, than)| op.1 == than.1 && than.0 >= 0 && op.0 > than.0)
 }
 
 /// The operations of a history, oldest first.

@@ -14,7 +14,7 @@ use crate::action::OnFail;
 use crate::action_meta::action_meta;
 use crate::deferred::ParamCheck;
 use crate::digest::Change;
-use crate::history::cmp_ops_on;
+use crate::history::{cmp_ops_on, is_in_later_transition};
 use crate::ids::{Allowed, NodeIx, RscIx};
 use crate::model::{FailedOp, Role, Severity};
 use crate::score::INFINITY;
@@ -667,6 +667,22 @@ impl Scheduler {
         })
     }
 
+    /// Whether both ends have acted since a migration, whatever their clocks say. If the clock of its
+    /// own node was ahead, each transition would otherwise recover from it again.
+    ///
+    /// The numbers alone are not enough, because a scheduler that restarts counts from 0.
+    fn was_recovered_after(&self, rsc: &str, node: &str, migration: &Element) -> bool {
+        let is_later = |op: &Arc<Element>| {
+            matches!(
+                Entry(op).task(),
+                Task::Start | Task::Stop | Task::MigrateTo | Task::MigrateFrom
+            ) && !Entry(op).is_pending()
+                && is_in_later_transition(op, migration)
+        };
+        place_of(migration).is_some_and(|own| self.non_monitor_after(rsc, own, migration))
+            && self.history_ops(rsc, node).iter().any(is_later)
+    }
+
     /// Whether the resource's history on the node has a state change after the migration.
     fn newer_after_migrate(
         &self,
@@ -680,7 +696,7 @@ impl Scheduler {
             than = migrate_to;
         }
         let Some(than) = than else { return false };
-        if self.non_monitor_after(rsc, node, than) {
+        if self.non_monitor_after(rsc, node, than) || self.was_recovered_after(rsc, node, than) {
             return true;
         }
         self.history_ops(rsc, node).iter().any(|op| {
@@ -793,14 +809,18 @@ impl Scheduler {
     }
 }
 
-/// Whether a migration operation ran on this node. True for all other operations.
-fn happened_on(op: &Element, node: &str) -> bool {
-    let place = match Entry(op).task() {
+/// The node on which a migration operation ran.
+fn place_of(op: &Element) -> Option<&str> {
+    match Entry(op).task() {
         Task::MigrateTo => op.get("migrate_source"),
         Task::MigrateFrom => op.get("migrate_target"),
         _ => None,
-    };
-    place.is_none_or(|place| place.eq_ignore_ascii_case(node))
+    }
+}
+
+/// Whether a migration operation ran on this node. True for all other operations.
+fn happened_on(op: &Element, node: &str) -> bool {
+    place_of(op).is_none_or(|place| place.eq_ignore_ascii_case(node))
 }
 
 impl Unpacked {

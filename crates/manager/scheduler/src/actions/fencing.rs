@@ -49,8 +49,18 @@ impl Scheduler {
             } else if self.cluster.nodes[node].online
                 && self.cluster.nodes[node].shutdown
                 && !self.cluster.is_remote_kind(node)
-                && !self.must_stay_for_sbd(node)
             {
+                if self.must_stay_for_sbd(node) {
+                    let text = format!(
+                        "Not shutting down {} until it has quorum or is reset: sbd would stop, and \
+                         its unmanaged resources could run twice. Stop them and refresh them, or \
+                         confirm that the lost nodes are off",
+                        self.cluster.nodes[node].name
+                    );
+                    let origin = "schedule_fencing_and_shutdowns";
+                    self.cluster.add_message(Severity::Notice, origin, text);
+                    continue;
+                }
                 let shutdown =
                     self.with_origin(|| Origin::Shutdown, |sched| sched.shutdown_op(node));
                 if self.cluster.nodes[node].is_dc {

@@ -217,6 +217,11 @@ impl Scheduler {
                 self.trace_restart(rsc, Restart::StartAgain);
             }
         }
+        // The restart of an unmanaged resource would never run, but would stop what is ordered after
+        // it. The plan for a file stays that of Pacemaker.
+        let r = &self.cluster.rscs[rsc];
+        let is_left_alone = !r.managed && !r.blocked && all > 1;
+        need_stop &= !(is_left_alone && self.cluster.feature_set.is_some());
         self.restart_steps(rsc, current, assigned, need_stop, need_promote);
         self.role_steps(rsc, assigned);
         self.with_origin(|| Origin::Recurring, |sched| sched.create_recurring(rsc));

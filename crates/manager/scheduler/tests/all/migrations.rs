@@ -13,9 +13,10 @@ const START: Operation = ("start", 0, 1);
 const PROBE: Operation = ("monitor", 7, 1);
 const LEFT: Operation = ("migrate_to", 0, 2);
 
-fn node(id: u32, history: &[Operation]) -> String {
+/// `clock` is the node's time at the start.
+fn node(id: u32, history: &[Operation], clock: u32) -> String {
     let entries = String::from_iter(history.iter().map(|(task, code, at)| {
-        let key = format!("{at}:1:{}:x", if *task == "monitor" { 7 } else { 0 });
+        let key = format!("1:{at}:{}:x", if *task == "monitor" { 7 } else { 0 });
         let ends = if task.starts_with("migrate") {
             "migrate_source='n1' migrate_target='n2'"
         } else {
@@ -25,7 +26,7 @@ fn node(id: u32, history: &[Operation]) -> String {
             "<lrm_rsc_op id='vm_{task}_0' operation='{task}' operation_key='vm_{task}_0' \
              interval='0' call-id='{at}' rc-code='{code}' op-status='0' transition-key='{key}' \
              transition-magic='0:{code};{key}' last-rc-change='{}' on_node='n{id}' {ends}/>",
-            1000 + at
+            clock + at
         )
     }));
     format!(
@@ -36,15 +37,15 @@ fn node(id: u32, history: &[Operation]) -> String {
     )
 }
 
-fn describe(source: &[Operation], target: &[Operation]) -> String {
+fn describe(source: &[Operation], target: &[Operation], source_clock: u32) -> String {
     let document = format!(
         "<cib have-quorum='1'><configuration><nodes><node id='1' uname='n1'/>\
          <node id='2' uname='n2'/></nodes><resources><primitive id='vm' class='ocf' \
          provider='pacemaker' type='Dummy'><meta_attributes id='m'><nvpair id='m1' \
          name='allow-migrate' value='true'/></meta_attributes></primitive></resources>\
          </configuration><status>{}{}</status></cib>",
-        node(1, source),
-        node(2, target)
+        node(1, source, source_clock),
+        node(2, target, 1000)
     );
     let input = Input { now: 2000, ..Input::default() };
     let state = scheduler::status(&Arc::new(xml::parse(&document).unwrap()), input);
@@ -77,6 +78,17 @@ fn each_stage_and_failure_of_a_migration_leaves_its_state() {
         (&[START, stayed], &[PROBE, stop], "n1 dangling:n1 failed"),
     ];
     for (source, target, expected) in cases {
-        assert_eq!(describe(source, target), *expected, "{source:?} {target:?}");
+        assert_eq!(describe(source, target, 1000), *expected, "{source:?} {target:?}");
     }
+}
+
+#[test]
+fn a_failed_migration_is_recovered_once_although_the_clock_of_its_source_is_ahead() {
+    let (stayed, stop) = (("migrate_to", 1, 2), ("stop", 0, 4));
+    let runs_on_target = |source: &[Operation], target: &[Operation]| {
+        describe(source, target, 37_000).contains("n2")
+    };
+    assert!(!runs_on_target(&[START, stayed, stop], &[PROBE, stop]));
+    assert!(runs_on_target(&[START, stayed, stop], &[PROBE]));
+    assert!(runs_on_target(&[START, stayed], &[PROBE, stop]));
 }

@@ -108,3 +108,42 @@ fn a_promoted_instance_on_a_pending_node_prevents_another_promotion() {
         assert_eq!(is_planned, promotes, "{rc_on_n2}");
     }
 }
+
+#[test]
+fn an_unmanaged_resource_that_runs_twice_does_not_stop_what_follows_it() {
+    let history = |id: &str| {
+        format!(
+            "<lrm_resource id='{id}' class='ocf' provider='x' type='y'><lrm_rsc_op id='{id}_last_0' \
+             operation_key='{id}_start_0' operation='start' transition-key='1:1:0:x' call-id='5' \
+             rc-code='0' op-status='0' interval='0' op-digest='f2317cad3d54cec5d7d7aa7d0bf35cf8'/>\
+             </lrm_resource>"
+        )
+    };
+    let node = |id: u32, resources: String| {
+        format!(
+            "<node_state id='{id}' uname='n{id}' in_ccm='true' crmd='online' join='member' \
+             expected='member'><lrm id='{id}'><lrm_resources>{resources}</lrm_resources></lrm>\
+             </node_state>"
+        )
+    };
+    for is_managed in [true, false] {
+        let document = format!(
+            "<cib crm_feature_set='3.16.1' validate-with='pacemaker-3.9' have-quorum='1' \
+             admin_epoch='0' epoch='1' num_updates='1'><configuration><crm_config>\
+             <cluster_property_set id='o'><nvpair id='o1' name='stonith-enabled' value='false'/>\
+             </cluster_property_set></crm_config><nodes><node id='1' uname='n1'/>\
+             <node id='2' uname='n2'/></nodes><resources><primitive id='a' class='ocf' provider='x' \
+             type='y'><meta_attributes id='m'><nvpair id='m1' name='is-managed' \
+             value='{is_managed}'/></meta_attributes></primitive><primitive id='b' class='ocf' \
+             provider='x' type='y'/></resources><constraints><rsc_order id='c' first='a' then='b'/>\
+             <rsc_location id='l' rsc='b' node='n1' score='100'/></constraints></configuration>\
+             <status>{}{}</status></cib>",
+            node(1, history("a") + &history("b")),
+            node(2, history("a"))
+        );
+        let cib = Arc::new(xml::parse(&document).unwrap());
+        let input = options().input.in_cluster(&cib);
+        let plan = scheduler::schedule(&cib, PlanOptions { input, ..options() });
+        assert_eq!(plan.graph_element().to_text().contains("b_stop_0"), is_managed);
+    }
+}
