@@ -120,7 +120,8 @@ pub(super) fn others(view: &View, observed: &Observed, services: &[Service]) -> 
             found.push(Finding::LeftRunning { node, resources });
         }
         // Its resources count as active after Pacemaker has stopped there.
-        if n.pending && n.maintenance && !n.unclean {
+        let is_away = n.unclean || !n.online;
+        if n.maintenance && (n.pending && !n.unclean || is_away && !n.running.is_empty()) {
             found.push(Finding::NodeMaintenance { node });
         }
         if n.unclean || n.pending {

@@ -140,6 +140,7 @@ impl Service {
             sched.guest_launcher(node).and_then(|guest| sched.current_node(guest)).unwrap_or(node)
         };
         let hosts = self.active(sched).map(host);
-        hosts.filter(|node| sched.nodes[*node].unclean && !sched.is_guest(*node))
+        let is_lost = |node: &NodeIx| sched.nodes[*node].unclean && !sched.is_guest(*node);
+        hosts.filter(move |node| sched.options.fencing && is_lost(node))
     }
 }

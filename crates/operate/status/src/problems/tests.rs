@@ -219,6 +219,26 @@ fn a_stopped_pacemaker_needs_action_once_its_resources_are_managed_again() {
 }
 
 #[test]
+fn a_node_that_has_left_in_maintenance_says_why_nothing_watches_its_service() {
+    let running = || web().runs(2, "web").attribute(2, "maintenance", "true");
+    for cluster in
+        [Cluster { offline: Some(2), ..running() }, Cluster { lost: Some(2), ..running() }]
+    {
+        let lines = cluster.lines();
+        assert!(lines.iter().any(|it| it.contains("node_maintenance:n2")), "{lines:?}");
+    }
+}
+
+#[test]
+fn without_fencing_a_service_that_a_lost_node_holds_needs_action() {
+    let held =
+        web().runs(2, "web").option("stonith-enabled", "false").option("shutdown-lock", "true");
+    let problems = Cluster { lost: Some(2), ..held }.problems();
+    let own = problems.iter().find(|it| it.unavailable == ["web"]);
+    assert!(own.is_some_and(Problem::needs_action), "{problems:?}");
+}
+
+#[test]
 fn a_failed_start_needs_action_only_when_no_node_is_left() {
     let once = web().failed_start(1, "web", "no config");
     assert_eq!(
