@@ -200,7 +200,7 @@ impl Draft<'_> {
                 }
                 self.end_transient_mode(&Op::Online { node: node.clone() })?;
                 self.cib = turns::undrain(&seen, node, self.force != Force::No)?;
-                self.warnings.extend(turns::notes(&seen.cib, &self.cib));
+                self.warnings.extend(turns::notes(&seen, &self.cib));
                 Ok(())
             }
             Op::Fence { node, action, .. } => {

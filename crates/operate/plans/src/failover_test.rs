@@ -155,7 +155,7 @@ impl FailoverTest {
         }
         let (mut next, mut moved) = (self.clone(), seen.cib.clone());
         self.prefer(seen, &mut moved, Some(node));
-        let changes = staying::reaction(&moved).changes;
+        let changes = staying::reaction(&moved, seen.now).changes;
         let others = changes.iter().filter_map(|it| seen.model.resource(&it.resource));
         others.for_each(|it| next.involve(seen, it));
         next.enter(seen, Stage::Moving(node.into()), Some(node))

@@ -59,16 +59,17 @@ impl Relocation {
         let is_new = |it: &&Element| constraints(&seen.cib).all(|old| old != *it);
         all.extend(constraints(moved).filter(is_new).map(text));
         let job = Relocation { constraints: all, deadline: after(seen.now, TIMEOUT_S) };
-        let mut later = Element::clone(&staying::reaction(moved).end.cib);
+        let mut later = Element::clone(&staying::reaction(moved, seen.now).end.cib);
         job.end(&mut later);
-        let needs_default = staying::hold(&mut later);
+        let needs_default = staying::hold(&mut later, seen.now);
         let is_part = |id: &str| {
             let parents = std::iter::successors(seen.model.resource(id), |it| {
                 seen.model.resource(it.parent.as_ref()?)
             });
             parents.into_iter().any(|it| it.id == resource)
         };
-        let back = staying::moves(&later).into_iter().find(|(id, _)| is_part(id)).map(|it| it.1);
+        let back =
+            staying::moves(&later, seen.now).into_iter().find(|(id, _)| is_part(id)).map(|it| it.1);
         let mut notes = Vec::from_iter(needs_default.then(|| staying::NOTE.to_owned()));
         // A simulation cannot know the scores that an agent sets after a promotion.
         if seen.model.resource(resource).is_some_and(|it| it.promotable) {

@@ -11,14 +11,14 @@ pub(crate) const PAIR: &str = "quorate-stickiness-default";
 const NAME: &str = "resource-stickiness";
 
 /// How the cluster reacts to its CIB.
-pub(crate) fn reaction(cib: &Element) -> Report {
-    let (input, cib) = (build::input(cib, Time::now().s()), Arc::new(cib.clone()));
+pub(crate) fn reaction(cib: &Element, now: Time) -> Report {
+    let (input, cib) = (build::input(cib, now.s()), Arc::new(cib.clone()));
     Report::new(Vec::new(), &scheduler::status(&cib, input), &cib, input, &[])
 }
 
 /// The resources that would leave their node or their promoted role, each with its new nodes.
-pub(crate) fn moves(cib: &Element) -> Vec<(String, String)> {
-    let changes = reaction(cib).changes.into_iter();
+pub(crate) fn moves(cib: &Element, now: Time) -> Vec<(String, String)> {
+    let changes = reaction(cib, now).changes.into_iter();
     let leaving =
         changes.filter(|it| !it.to.is_empty() && it.from.iter().any(|at| !it.to.contains(at)));
     let new_nodes = |it: &scheduler::whatif::Change| {
@@ -42,14 +42,14 @@ pub(crate) fn add_default(cib: &mut Element) {
 }
 
 /// Adds a default stickiness if none is configured and it prevents a move. Returns whether it did.
-pub(crate) fn hold(cib: &mut Element) -> bool {
+pub(crate) fn hold(cib: &mut Element, now: Time) -> bool {
     let defaults = cib.at(&["configuration", "rsc_defaults"]);
     if defaults.is_some_and(|all| all.descendants().any(|it| it.get("name") == Some(NAME))) {
         return false;
     }
     let mut sticky = cib.clone();
     add_default(&mut sticky);
-    let helps = moves(&sticky).len() < moves(cib).len();
+    let helps = moves(&sticky, now).len() < moves(cib, now).len();
     if helps {
         *cib = sticky;
     }

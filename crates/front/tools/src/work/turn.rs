@@ -104,7 +104,7 @@ impl Work {
             }
         };
         let is_own = turn.node == self.request.node && turn.stage == Stage::Working;
-        let notes = if is_own { turns::notes(&seen.cib, &cib) } else { Vec::new() };
+        let notes = if is_own { turns::notes(seen, &cib) } else { Vec::new() };
         match self.watch.write(&cib) {
             Ok(true) => notes.iter().for_each(|note| self.console.line(note)),
             Ok(false) => {}
@@ -237,7 +237,7 @@ impl Work {
             }
             let mut cib = turns::undrain(seen, &node, is_forced)?;
             keep_defaults_if_denied(&seen.cib, &mut cib);
-            notes = turns::notes(&seen.cib, &cib);
+            notes = turns::notes(seen, &cib);
             Ok(Then::Write(cib))
         })?;
         notes.iter().for_each(|note| self.console.line(note));

@@ -82,7 +82,11 @@ impl Trial {
         let expect = |now: Count| {
             let mut earlier = first.iter().flat_map(|it| &it.expected);
             let was = earlier.find(|it| it.resource == now.resource).cloned().unwrap_or(now);
-            let planned = Count::planned(&was.resource, &placement);
+            // The plan starts nothing in maintenance, but that may end during the trial.
+            let planned = match seen.model.resource(&was.resource) {
+                Some(service) if first.is_some() && !service.managed => was.clone(),
+                _ => Count::planned(&was.resource, &placement),
+            };
             let (running, promoted) =
                 (was.running.min(planned.running), was.promoted.min(planned.promoted));
             (running > 0).then_some(Count { running, promoted, ..was })

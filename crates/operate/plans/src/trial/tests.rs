@@ -231,6 +231,14 @@ fn a_correction_replaces_the_trial_and_reverts_to_the_last_good_configuration() 
 }
 
 #[test]
+fn a_correction_in_maintenance_still_expects_the_service() {
+    let new = committed(TYPO).1;
+    let frozen = load(&settled(&new, &FAILING), "property maintenance-mode=true");
+    let corrected = on_trial(&frozen, &TYPO.replace("new", "third"));
+    assert_eq!(job(&corrected).expected, job(&new).expected);
+}
+
+#[test]
 fn the_default_settle_time_covers_the_monitors_of_the_affected_services() {
     let old = running("primitive a ocf:t:A op monitor interval=60s\nprimitive b ocf:t:B");
     let of = |change| job(&on_trial(&old, change)).limits.settle_s;

@@ -27,7 +27,7 @@ pub(super) fn is_on(seen: &Seen, node: &str) -> bool {
 fn placement(seen: &Seen, node: &str, is_on: bool) -> Result<Placement> {
     let mut cib = seen.cib.clone();
     set(&mut cib, node, is_on)?;
-    Ok(staying::reaction(&cib).placement)
+    Ok(staying::reaction(&cib, seen.now).placement)
 }
 
 /// Where the resources would run without the node.
@@ -44,7 +44,7 @@ pub(super) fn placement_with(seen: &Seen, node: &str) -> Result<Placement> {
 pub(super) fn ended(seen: &Seen, node: &str) -> Result<Element> {
     let mut cib = seen.cib.clone();
     set(&mut cib, node, false)?;
-    staying::hold(&mut cib);
+    staying::hold(&mut cib, seen.now);
     Ok(cib)
 }
 
@@ -58,9 +58,10 @@ pub(super) fn ended_with(seen: &Seen, turn: &Turn) -> Result<Element> {
 }
 
 /// Notes for the user on a change that ends a standby.
-pub fn notes(before: &Element, after: &Element) -> Vec<String> {
+pub fn notes(seen: &Seen, after: &Element) -> Vec<String> {
+    let before = &seen.cib;
     let differs = |name| before.at(&["configuration", name]) != after.at(&["configuration", name]);
-    let moves = if differs("nodes") { staying::moves(after) } else { Vec::new() };
+    let moves = if differs("nodes") { staying::moves(after, seen.now) } else { Vec::new() };
     let moves = moves.into_iter().map(|(id, to)| {
         format!("{id} moves to {to}, because its scores there outweigh its resource-stickiness.")
     });

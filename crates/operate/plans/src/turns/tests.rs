@@ -222,9 +222,10 @@ fn services_do_not_move_back_for_balance() {
     let idle = running("primitive a ocf:t:A\nprimitive b ocf:t:B\nprimitive c ocf:t:C");
     let out = drained(&idle, "n1", Holder::Hand);
     let back = undrain(&seen(&out), "n1", false).unwrap();
-    assert_eq!((staying::moves(&back), notes(&out, &back)), (vec![], vec![staying::NOTE.into()]));
+    assert_eq!(staying::moves(&back, Time::now()), []);
+    assert_eq!(notes(&seen(&out), &back), [staying::NOTE]);
     let preferred = load(&out, "location l a 100: n1");
-    let notes = notes(&preferred, &undrain(&seen(&preferred), "n1", false).unwrap());
+    let notes = notes(&seen(&preferred), &undrain(&seen(&preferred), "n1", false).unwrap());
     assert!(notes.iter().any(|it| it.starts_with("a moves to n1")), "{notes:?}");
 }
 
