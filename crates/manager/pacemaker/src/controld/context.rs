@@ -56,6 +56,14 @@ pub struct Setup {
     pub local_offset: fn(i64) -> i32,
 }
 
+impl Setup {
+    /// If so many nodes have compared their CIBs, no other node has an acknowledged change.
+    pub(super) fn n_to_compare(&self) -> usize {
+        let all = self.n_configured.unwrap_or(0);
+        if self.minority_may_have_quorum { all } else { all / 2 + 1 }
+    }
+}
+
 /// The state machine's flags (upstream's input register). Handlers can only read them.
 #[derive(Debug, Default)]
 pub(super) struct Flags {

@@ -245,9 +245,7 @@ impl Controller {
                 self.on_cib_reply(call, rc, output);
             }
             Input::CibChanged(patch) => {
-                if let Some(dc) = self.dc_name.as_ref().filter(|_| self.state() == State::NotDc) {
-                    self.dc_watch.expect_message(now.mono, dc);
-                }
+                self.expect_dc();
                 self.join().on_cib_changed(patch);
                 self.correct_quorum(patch);
                 self.on_cib_changed(patch);
@@ -286,8 +284,9 @@ impl Controller {
     /// Handles all expired timers.
     pub fn handle_timeout(&mut self, now: Now) {
         self.now = now;
-        if self.next_deadline().is_some_and(|at| now.mono.since(at) > LATE_TIMER) {
-            self.engine.on_resumed(now.mono);
+        let is_late = self.next_deadline().is_some_and(|at| now.mono.since(at) > LATE_TIMER);
+        if is_late || self.heartbeats.stall(now.mono).is_some() {
+            self.engine.wait_for_unread(now.mono);
         }
         if let Some(step) = self.wall_clock.step(now) {
             self.out.log(Priority::Notice, format!("The system clock has stepped by {step:+}s"));
@@ -322,7 +321,10 @@ impl Controller {
         }
         if self.heartbeats.is_due(now) && !self.flags.left_group {
             let noop = self.cx().request("noop", None, "crmd", "crmd", None);
-            let heartbeat = self.heartbeats.mark(noop);
+            let mut heartbeat = self.heartbeats.mark(noop);
+            if self.flags.is_dc && !self.may_have_outdated_cib() {
+                heartbeat.set(heartbeat::CURRENT, "1");
+            }
             self.cx().send_peer(None, &heartbeat);
         }
         self.engine().on_planning_timeout();
@@ -484,6 +486,13 @@ impl Controller {
         }
     }
 
+    /// Call it after a change to which the DC may have to react.
+    pub(super) fn expect_dc(&mut self) {
+        if let Some(dc) = self.dc_name.as_ref().filter(|_| self.state() == State::NotDc) {
+            self.dc_watch.expect_message(self.now.mono, dc);
+        }
+    }
+
     fn end_dc_watch(&mut self) {
         if self.dc_watch.end() {
             self.out.push(Output::SilentDc(None));
@@ -598,8 +607,14 @@ impl Controller {
             _ if self.flags.left_group => {}
             GroupEvent::Message { name, xml, from } if xml.has(heartbeat::ATTRIBUTE) => {
                 self.watch_dc(name, xml);
+                if self.dc_name.as_ref() == Some(name) {
+                    self.heartbeats.is_dc_current = xml.has(heartbeat::CURRENT);
+                }
                 match self.is_own(name) {
                     true => {
+                        if let Some(stall) = self.heartbeats.stall(self.now.mono) {
+                            self.engine.on_stall_ended(stall);
+                        }
                         self.heartbeats.on_own(self.now.mono);
                         self.skip_silent_peers();
                     }

@@ -1,8 +1,8 @@
 //! Notices a DC that is still a member but does not respond.
 //!
-//! A change of the CIB may need the DC. If no message of the DC follows, this node pings it. A ping
-//! counts as unanswered only when the next one has come back through the group, so a node whose own
-//! messages are stuck accuses nobody.
+//! A change of the CIB or the loss of a node may need the DC. If no message of the DC follows, this
+//! node pings it. A ping counts as unanswered only when the next one has come back through the group,
+//! so a node whose own messages are stuck accuses nobody.
 
 use std::time::Duration;
 

@@ -200,13 +200,18 @@ impl Engine {
         self.timers.quorum_gained = Some(now + QUORUM_DELAY);
     }
 
-    /// Call when this controller has not run for a while. The results of actions and the
-    /// scheduler's reply are not late then, but unread. A stop that counted as lost would get its
-    /// node fenced.
-    pub fn on_resumed(&mut self, now: Time) {
+    /// Call when this controller has not run for a while, and while the ring delivers nothing. The
+    /// results of actions and the scheduler's reply are not late then, but unread. A stop that
+    /// counted as lost would get its node fenced.
+    pub fn wait_for_unread(&mut self, now: Time) {
         let earliest = now + CATCH_UP_TIME;
         self.transitions.active_mut().for_each(|graph| graph.postpone_deadlines(earliest));
         self.planning.postpone_deadline(earliest);
+    }
+
+    /// The ring has delivered nothing for this time, so the running actions may only begin now.
+    pub fn on_stall_ended(&mut self, stall: Duration) {
+        self.transitions.active_mut().for_each(|graph| graph.extend_deadlines(stall));
     }
 
     pub fn stop_recheck_timer(&mut self) {
@@ -412,6 +417,16 @@ impl EngineHandler<'_> {
     /// Starts no further actions of the current transitions, and plans a new one.
     pub fn abort(&mut self, reason: &str) {
         self.abort_with(INFINITY, Completion::Restart, reason);
+    }
+
+    /// Plans again, but lets the current transitions go on.
+    pub fn plan_without_abort(&mut self, reason: &str) {
+        if self.engine.in_transition() {
+            self.engine.plan_soon();
+            self.engine.request_pass();
+        } else {
+            self.abort(reason);
+        }
     }
 
     /// Aborts the current transition and invalidates any pending scheduler request. Actions below

@@ -16,11 +16,15 @@ use xml::Element;
 pub(super) const ATTRIBUTE: &str = "quorate-heartbeat";
 /// Lists the peers whose heartbeats have stopped, for controllers that have started since.
 const SILENT: &str = "quorate-silent";
+/// Says that the sender is the DC, and that no node has a newer configuration.
+pub(super) const CURRENT: &str = "quorate-current";
 const INTERVAL: Duration = Duration::from_secs(5);
 /// A controller may wait 10 s for another daemon.
 const MISSED_TO_REPORT: u32 = 4;
 /// By then, its pacemakerd has had the time to restart a controller that hangs.
 const MISSED_TO_SKIP: u32 = 12;
+/// A ring that works returns a message within this time.
+const DELIVERY_MAX: Duration = Duration::from_secs(1);
 /// How long a peer has been silent when it is reported, at most.
 pub(super) const REPORTED_AFTER: Duration = INTERVAL.saturating_mul(MISSED_TO_REPORT);
 
@@ -28,6 +32,8 @@ pub(super) const REPORTED_AFTER: Duration = INTERVAL.saturating_mul(MISSED_TO_RE
 pub(super) struct Heartbeats {
     /// `None` while this controller's heartbeat is on its way.
     send_at: Option<Time>,
+    /// When it sent the oldest heartbeat that has not come back.
+    sent_at: Option<Time>,
     /// Earlier heartbeats were caused by changes of the group, and do not count.
     count_at: Time,
     missed: BTreeMap<NodeId, u32>,
@@ -35,6 +41,8 @@ pub(super) struct Heartbeats {
     asked: BTreeSet<NodeId>,
     /// The peers that sent heartbeats until they left the group.
     away: BTreeSet<NodeId>,
+    /// The DC's last heartbeat in this group had [`CURRENT`].
+    pub(super) is_dc_current: bool,
 }
 
 impl Heartbeats {
@@ -47,7 +55,7 @@ impl Heartbeats {
         let left = self.missed.extract_if(.., |node, _| !is_member(*node));
         self.away.extend(left.map(|(node, _)| node).filter(|node| !self.asked.contains(node)));
         self.asked.retain(|node| is_member(*node));
-        self.send_at = Some(now);
+        (self.send_at, self.is_dc_current) = (Some(now), false);
     }
 
     pub(super) fn next_deadline(&self) -> Option<Time> {
@@ -55,10 +63,18 @@ impl Heartbeats {
     }
 
     pub(super) fn is_due(&mut self, now: Time) -> bool {
-        super::timers::due(&mut self.send_at, now)
+        let is_due = super::timers::due(&mut self.send_at, now);
+        self.sent_at = self.sent_at.or(is_due.then_some(now));
+        is_due
+    }
+
+    /// For how long the ring has not delivered this controller's heartbeat, if that is unusual.
+    pub(super) fn stall(&self, now: Time) -> Option<Duration> {
+        self.sent_at.map(|at| now.since(at)).filter(|it| *it > DELIVERY_MAX)
     }
 
     pub(super) fn on_own(&mut self, now: Time) {
+        self.sent_at = None;
         self.send_at.get_or_insert(now + INTERVAL);
         if now >= self.count_at {
             self.count_at = now + INTERVAL;
@@ -83,8 +99,9 @@ impl Heartbeats {
         self.missed.insert(node, 0);
         self.asked.remove(&node);
         let silent = heartbeat.get(SILENT).unwrap_or_default().split(' ');
+        // A controller that counted from zero would first say that the problem is over.
         for node in silent.filter_map(|id| id.parse().ok()).filter(|it| is_peer(*it)) {
-            self.missed.entry(node).or_default();
+            self.missed.entry(node).or_insert(MISSED_TO_REPORT);
         }
     }
 
@@ -118,6 +135,16 @@ impl Heartbeats {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_new_controller_adopts_the_silent_peers_of_the_others_at_once() {
+        let (mut it, heartbeat) = (Heartbeats::default(), Element::new("noop"));
+        it.on_peer(NodeId(2), &heartbeat.clone().with(SILENT, "3"), |_| true);
+        assert_eq!(Vec::from_iter(it.silent()), [NodeId(3)]);
+        it.on_peer(NodeId(3), &heartbeat, |_| true);
+        it.on_peer(NodeId(2), &heartbeat.with(SILENT, "3"), |_| true);
+        assert_eq!(it.silent().count(), 0);
+    }
 
     #[test]
     fn a_peer_that_returns_frozen_from_a_partition_is_silent() {

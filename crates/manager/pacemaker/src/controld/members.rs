@@ -62,6 +62,9 @@ impl Controller {
                 }
                 NodeEvent::RestartsEnded => self.engine().on_wait_ended(),
                 NodeEvent::Verdict(verdict) => {
+                    if verdict != Verdict::Appeared {
+                        self.expect_dc();
+                    }
                     self.on_verdict(peer, verdict, matches!(change.what, Change::State(_)));
                     self.engine.request_pass();
                 }
@@ -207,6 +210,8 @@ impl Controller {
                 self.out.log(Priority::Info, format!("{name} left because it was fenced"));
                 (fields.join, fields.expected) = (true, true);
                 self.join().check_state(ORIGIN);
+                // Its engine may have returned first, so that starts wait for its probes.
+                self.engine().plan_without_abort("Node left");
             }
             Verdict::Failed => {
                 let text = format!("Stonith/shutdown of node {name} was not expected");

@@ -11,6 +11,7 @@ use super::context::Recipient;
 use super::core::Controller;
 use super::fsm::{Action, Actions, Cause, FsmInput, State};
 use super::members::feature_set::FeatureSetNegotiation;
+use super::nodes::Phase;
 use crate::cluster::envelope;
 use crate::cluster::peers::State as PeerState;
 
@@ -248,7 +249,13 @@ impl Controller {
 
     /// Whether another node may have a newer configuration. The next join keeps only one of them.
     pub fn may_have_outdated_cib(&self) -> bool {
-        !self.join.has_current_cib() && self.setup.n_configured != Some(1)
+        // No join follows if quorum returns to the same members, or for this node if others join.
+        let has_compared = match self.flags.is_dc {
+            true => self.nodes.count(Phase::Confirmed) >= self.setup.n_to_compare(),
+            false => self.state() == State::NotDc && self.heartbeats.is_dc_current,
+        };
+        let is_current = self.join.has_current_cib() || self.quorum.is_quorate && has_compared;
+        !is_current && self.setup.n_configured != Some(1)
     }
 
     fn on_node_info(&mut self, message: &Element) {

@@ -51,6 +51,8 @@ struct Cluster {
     nodes: Vec<Node>,
     /// Undelivered CPG messages, with the sender's index.
     wire: VecDeque<(usize, Vec<u8>)>,
+    /// The ring delivers nothing.
+    is_stalled: bool,
     now: Time,
     /// The wall clock at time zero.
     epoch: i64,
@@ -124,6 +126,7 @@ impl Cluster {
         Cluster {
             nodes: (1..=n).map(|id| Node::new(id, 100 + id, n)).collect(),
             wire: VecDeque::new(),
+            is_stalled: false,
             now: Time::from_millis(1000),
             epoch: 1000,
             graph: String::new(),
@@ -279,7 +282,7 @@ impl Cluster {
 
     fn run(&mut self) {
         let mut n_messages = 0;
-        while let Some((from, bytes)) = self.wire.pop_front() {
+        while let Some((from, bytes)) = self.wire.pop_front_if(|_| !self.is_stalled) {
             n_messages += 1;
             assert!(n_messages < 2000, "message storm: {:#?}", self.nodes[0].log);
             if !self.nodes[from].up {

@@ -56,14 +56,14 @@ impl EngineHandler<'_> {
                 self.cx.log(Priority::Notice, text);
                 Initiated { delegated: None, is_done: true }
             }
-            // Its timeout would abort every transition before the notified action begins.
-            Kind::Resource
-                if action.task() == "notify"
-                    && !self.cx.group.peers().is_active(action.router()) =>
-            {
+            // The action would time out. After a stop, that gets a healthy remote node fenced. After
+            // a notification, it aborts every transition before the notified action begins.
+            Kind::Resource if !self.cx.group.peers().is_active(action.router()) => {
                 let (name, node, router) = (action.full_key(), action.on_node(), action.router());
                 let text = format!("Skipping {name} on {node}: {router} is not a member");
                 self.cx.log(Priority::Notice, text);
+                let graph = self.engine.transitions.graph_mut(transition);
+                graph.action_mut(id).into_iter().for_each(|it| it.failed = it.task() != "notify");
                 Initiated { delegated: None, is_done: true }
             }
             Kind::Resource => self.initiate_resource(transition, &action),

@@ -132,12 +132,9 @@ impl EngineHandler<'_> {
         if !is_failure || !self.engine.transitions.latest_mut().take_expected_removal(&removal) {
             self.count_event(op, &removal.node, true);
             self.abort("Resource operation removal");
-        } else if self.engine.in_transition() {
-            // The last plan may have read the CIB before this removal.
-            self.engine.plan_soon();
-            self.engine.request_pass();
         } else {
-            self.abort("Failure cleared");
+            // The last plan may have read the CIB before this removal.
+            self.plan_without_abort("Failure cleared");
         }
     }
 

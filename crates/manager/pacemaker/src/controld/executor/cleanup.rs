@@ -80,7 +80,7 @@ impl Executor {
         self.end_recurring(&info.id, &key);
     }
 
-    /// Removes a recurring operation's entry from memory and CIB.
+    /// Removes an operation's entry from the CIB, and that of a recurring one also from memory.
     pub(super) fn erase_entry(&mut self, rsc: &str, key: &str, requester: Option<Requester>) {
         let state = self.resources.get_mut(rsc);
         let is_recorded = state.is_some_and(|state| state.recurring.remove(key).is_some());

@@ -332,6 +332,10 @@ impl Executor {
         }
         self.records.add(resource);
         self.send_history();
+        // The failure has other ids than the pending entry, for which a later recovery would wait.
+        if op.did_fail() && matches!(op.task.as_str(), "migrate_to" | "migrate_from") {
+            self.erase_entry(&op.rsc, &op.op_key(), None);
+        }
     }
 
     /// Sends queued results unless an update is pending.

@@ -155,9 +155,7 @@ impl JoinHandler<'_> {
         };
         let ids = self.cx.group.peers().iter().map(|peer| peer.id).filter(has_joined);
         let ids = Vec::from_iter(ids.map(|id| id.0));
-        let all = self.cx.setup.n_configured.unwrap_or(0);
-        let enough = if self.cx.setup.minority_may_have_quorum { all } else { all / 2 + 1 };
-        (ids.len() < enough).then_some(ids)
+        (ids.len() < self.cx.setup.n_to_compare()).then_some(ids)
     }
 
     /// Changes the quorum history and keeps its file up to date.

@@ -250,3 +250,25 @@ fn a_dc_that_was_frozen_reads_the_waiting_result_but_still_gives_up_on_a_lost_on
         assert_eq!(cluster.states()[0], State::Idle, "{log}");
     }
 }
+
+#[test]
+fn the_time_in_which_the_ring_delivers_nothing_does_not_count_against_an_action() {
+    for has_result in [true, false] {
+        let mut cluster = Cluster::new(2);
+        cluster.graph = START_D.to_owned();
+        cluster.start();
+        cluster.wait(Duration::from_secs(1));
+        cluster.graph.clear();
+        cluster.is_stalled = true;
+        cluster.wait(Duration::from_secs(150));
+        cluster.is_stalled = false;
+        cluster.run();
+        cluster.wait(Duration::from_secs(20));
+        if has_result {
+            assert_eq!(cluster.executor_ends(0, None), 1);
+        }
+        cluster.wait(Duration::from_secs(240));
+        let log = cluster.log(0);
+        assert_eq!(log.contains("did not send start result"), !has_result, "{log}");
+    }
+}

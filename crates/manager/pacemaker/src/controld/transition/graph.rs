@@ -532,6 +532,10 @@ impl Graph {
         self.deadlines.values_mut().for_each(|at| *at = earliest.max(*at));
     }
 
+    pub fn extend_deadlines(&mut self, by: Duration) {
+        self.deadlines.values_mut().for_each(|at| *at = *at + by);
+    }
+
     /// The running actions whose deadline has passed.
     pub fn overdue(&self, now: Time) -> Vec<i32> {
         let all = self.deadlines.iter().inspect(|_| count_visit());
