@@ -124,6 +124,8 @@ host_paths! {
     NODE_JOB_SUMMARY = "/run/quorate-job.json";
     /// Exists while the cluster key is replaced: what the engine also accepts.
     SECOND_KEY = "/var/lib/corosync/quorate-second-key";
+    /// The stopped nodes that sbd would not reset. Only root can write to this folder.
+    LEFT_ACTIVE = "/var/lib/corosync/quorate-left-active";
     /// Corosync's process id.
     COROSYNC_PID = "/run/corosync.pid";
     /// What this host sends to its peers if the engine dies.

@@ -16,6 +16,7 @@ mod readiness;
 pub mod remoted;
 pub mod schedulerd;
 pub mod service;
+mod state_file;
 pub mod watchdog;
 
 use base::Applet;

@@ -14,6 +14,7 @@ use pacemaker::cluster::message::Kind;
 use pacemaker::cluster::peers::Change;
 use pacemaker::fenced::config;
 use pacemaker::fenced::core::{Core, Input, Output};
+use pacemaker::fenced::left_active::LeftActive;
 use pacemaker::fenced::sbd_check::{self, Check, Facts};
 use pacemaker::fenced::watchdog::Settings;
 use pacemaker_client::cib::calls::{Calls, read_event};
@@ -131,6 +132,7 @@ impl Host {
 
     pub(crate) fn start_fenced(&mut self, env: &mut Env<'_>, group: Group, pid: u32) {
         let core = Core::new(&self.name, env.random.random()).with_incarnation(self.fresh_id());
+        let core = core.with_left_active(LeftActive::parse(&self.left_active));
         let core = self.sbd.clone().into_iter().fold(core, Core::with_sbd);
         let side = FencedSide {
             core,
@@ -185,6 +187,7 @@ impl Host {
                 Output::ReadMetadata { agent } => {
                     self.put(env, Port::FenceMetadata, Queued::Key(agent))
                 }
+                Output::StoreLeftActive(text) => self.left_active = text,
                 Output::Panic(why) => {
                     self.log(env, format!("fenced: panic: {why}"));
                     self.panicked = true;

@@ -189,6 +189,8 @@ pub(crate) struct Host {
     pub(crate) last_quorum: Option<LastQuorum>,
     /// What a power cut leaves of that file.
     pub(crate) synced_last_quorum: Option<LastQuorum>,
+    /// The fencer's file of the nodes that have left resources active.
+    pub(crate) left_active: String,
     /// Without it, jobs are stored as alerts.
     pub(crate) finishes_jobs: bool,
     /// `None` if the run does not model sbd.
@@ -252,6 +254,7 @@ impl Host {
             disk: Arc::new(document),
             disk_busy_until: Time::ZERO,
             synced_last_quorum: None,
+            left_active: String::new(),
             finishes_jobs: false,
             sbd: None,
             minority_may_have_quorum: false,

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use cib::fencing::Topology;
+use cib::settings::{NO_QUORUM_POLICY, NoQuorum};
 use pacemaker_client::cib::Event;
 use scheduler::Input;
 use scheduler::fence_devices::fence_devices;
@@ -22,11 +23,13 @@ pub struct Config {
     pub topology: Topology,
     /// The cluster nodes.
     pub names: Names,
+    /// The partition has no quorum, and `no-quorum-policy` does not ignore that.
+    pub lacks_quorum: bool,
     /// When date rules must be evaluated again, in seconds since 1970.
     pub changes_at: Option<i64>,
 }
 
-/// Whether a CIB event may affect devices or levels. A change of only the status does not.
+/// Whether a CIB event may affect the [`Config`]. A change of only the status does not.
 pub fn is_affected_by(event: &Event) -> bool {
     match event {
         Event::Diff { notify, .. } => notify.descendants().any(|element| {
@@ -36,7 +39,7 @@ pub fn is_affected_by(event: &Event) -> bool {
                     .any(|part| path.contains(part))
                     && !path.contains("/status")
             }) || matches!(element.name(), "resources" | "fencing-topology" | "configuration")
-                || element.get("name") == Some("validate-with")
+                || matches!(element.get("name"), Some("validate-with" | "have-quorum"))
         }),
         Event::Reply { .. } => false,
         _ => true,
@@ -47,6 +50,8 @@ pub fn is_affected_by(event: &Event) -> bool {
 pub fn read(cib: &Arc<Element>, own: &str, clock: Input) -> Config {
     let mut config = Config::default();
     let Some(configuration) = cib.child("configuration") else { return config };
+    config.lacks_quorum = cib.get("have-quorum") == Some("0")
+        && scheduler::rules::options(cib, clock).get(&NO_QUORUM_POLICY) != NoQuorum::Ignore;
     let found = fence_devices(cib, own, clock);
     config.changes_at = found.changes_at;
     for found in found.devices {
@@ -82,6 +87,21 @@ mod tests {
       <constraints><rsc_location id='l' rsc='f3' node='a' score='-INFINITY'/></constraints>
       <fencing-topology><fencing-level id='l1' target='b' index='1' devices='f1, f3'/><fencing-level id='l2' target-pattern='^a' index='2' devices='f1'/>
       <fencing-level id='l3' target='b' index='10' devices='f1'/></fencing-topology></configuration></cib>";
+
+    #[test]
+    fn a_partition_lacks_quorum_unless_its_policy_ignores_that() {
+        for (quorum, policy, lacks_quorum) in
+            [(1, "stop", false), (0, "stop", true), (0, "ignore", false)]
+        {
+            let text = format!(
+                "<cib have-quorum='{quorum}'><configuration><crm_config><cluster_property_set id='o'>\
+                 <nvpair id='p' name='no-quorum-policy' value='{policy}'/></cluster_property_set>\
+                 </crm_config></configuration></cib>"
+            );
+            let cib = Arc::new(xml::parse(&text).unwrap());
+            assert_eq!(read(&cib, "a", Input::default()).lacks_quorum, lacks_quorum, "{text}");
+        }
+    }
 
     #[test]
     fn devices_and_levels_are_read() {

@@ -99,6 +99,8 @@ pub enum Output {
         to: Option<String>,
         message: Element,
     },
+    /// Keep this text for [`LeftActive::parse`](super::left_active::LeftActive::parse).
+    StoreLeftActive(String),
     /// Run a fence agent and report [`Input::Ended`].
     Run {
         job: u64,
@@ -169,6 +171,8 @@ pub struct Core {
     pub(super) peers: BTreeMap<String, u32>,
     /// The ids of the ring's members, which give their votes also without a fencer.
     pub(super) ring: BTreeSet<u32>,
+    /// See [`Config::lacks_quorum`].
+    pub(super) lacks_quorum: bool,
     pub(super) names: NodeNames,
     pub(super) incarnations: PeerIncarnations,
     pub(super) jobs: BTreeMap<u64, Job>,
@@ -203,6 +207,7 @@ impl Core {
             api_levels: Vec::new(),
             peers: BTreeMap::new(),
             ring: BTreeSet::new(),
+            lacks_quorum: false,
             names: NodeNames::default(),
             incarnations: PeerIncarnations::default(),
             jobs: BTreeMap::new(),
@@ -276,6 +281,7 @@ impl Core {
                 self.on_metadata(now, &agent, capabilities)
             }
             Input::Configured(mut config) => {
+                self.lacks_quorum = config.lacks_quorum;
                 // The watchdog resource only lists nodes; its agent is never run.
                 config
                     .devices

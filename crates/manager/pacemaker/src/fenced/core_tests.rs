@@ -8,6 +8,7 @@ mod net;
 mod node_ids;
 mod operations;
 mod random;
+mod watchdog;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -143,7 +144,7 @@ impl Net {
                         let input = Input::MetadataRead { agent, capabilities };
                         self.nodes.get_mut(&from).unwrap().handle_input(now, input);
                     }
-                    Output::Panic(_) | Output::Log(..) => {}
+                    Output::Panic(_) | Output::Log(..) | Output::StoreLeftActive(_) => {}
                 }
             }
         }

@@ -13,6 +13,8 @@ use cib::fencing::sbd_flaw::Flaw;
 use cib::fencing::watchdog::Sbd;
 use xml::Element;
 
+use super::left_active::LeftActive;
+
 /// The incarnation ids of this fencer and its peers.
 #[derive(Debug, Default)]
 pub struct PeerIncarnations {
@@ -24,6 +26,8 @@ pub struct PeerIncarnations {
     pub own_flaw: Option<Flaw>,
     /// By node name in lower case. `None` if the node has announced no flaw.
     flaws: BTreeMap<String, Option<Flaw>>,
+    /// The flaw that is not in `flaws`, because it must outlast this process.
+    pub left_active: LeftActive,
 }
 
 impl PeerIncarnations {
@@ -42,11 +46,14 @@ impl PeerIncarnations {
     }
 
     pub fn flaw_of(&self, peer: &str) -> Option<&Flaw> {
+        if self.left_active.contains(peer) {
+            return Some(&Flaw::LeftActive);
+        }
         self.flaws.get(&peer.to_ascii_lowercase())?.as_ref()
     }
 
     pub fn knows_flaws(&self) -> bool {
-        self.flaws.values().any(Option::is_some)
+        self.flaws.values().any(Option::is_some) || !self.left_active.is_empty()
     }
 
     /// Upstream's `poke` message, which announces the node name, extended with our id.
@@ -68,14 +75,27 @@ impl PeerIncarnations {
                 Element::new("sbd_flaw").with("node", node.as_str()).with("code", flaw.code()),
             );
         }
+        self.left_active.write_to(&mut hello);
         if self.own.is_empty() { hello } else { hello.with("st_life", self.own.as_str()) }
     }
 
-    pub fn record(&mut self, peer: &str, hello: &Element) {
-        self.flaws.insert(peer.to_ascii_lowercase(), hello.get("st_sbd_flaw").map(Flaw::parse));
+    /// `is_peer` says whether a node's fencer is in the group.
+    pub fn record(&mut self, peer: &str, hello: &Element, is_peer: impl Fn(&str) -> bool) {
+        let mut flaw = hello.get("st_sbd_flaw").map(Flaw::parse);
+        match flaw.take_if(|it| *it == Flaw::LeftActive) {
+            Some(_) => self.left_active.add(peer, hello.get("st_life").unwrap_or_default()),
+            None => self.left_active.end(peer),
+        }
+        self.flaws.insert(peer.to_ascii_lowercase(), flaw);
         for passed_on in hello.children_named("sbd_flaw") {
-            if let (Some(node), Some(code)) = (passed_on.get("node"), passed_on.get("code")) {
-                self.flaws.entry(node.to_owned()).or_insert_with(|| Some(Flaw::parse(code)));
+            let Some(node) = passed_on.get("node") else { continue };
+            match (passed_on.get("life"), passed_on.get("code").map(Flaw::parse)) {
+                (Some(life), flaw) => {
+                    let is_back = is_peer(node) && self.of(node).is_some_and(|it| it != life);
+                    self.left_active.read(node, life, flaw.is_some(), is_back);
+                }
+                (None, Some(flaw)) => _ = self.flaws.entry(node.to_owned()).or_insert(Some(flaw)),
+                (None, None) => {}
             }
         }
         match hello.get("st_sbd") {
@@ -103,9 +123,9 @@ mod tests {
     fn the_last_hello_sets_the_incarnation_of_a_peer() {
         let mut incarnations = PeerIncarnations::new("a".into());
         assert_eq!(incarnations.hello().get("st_life"), Some("a"));
-        incarnations.record("n2", &PeerIncarnations::new("b".into()).hello());
+        incarnations.record("n2", &PeerIncarnations::new("b".into()).hello(), |_| true);
         assert_eq!(incarnations.of("N2").map(String::as_str), Some("b"));
-        incarnations.record("n2", &PeerIncarnations::default().hello());
+        incarnations.record("n2", &PeerIncarnations::default().hello(), |_| true);
         assert_eq!(incarnations.of("n2"), None);
     }
 }

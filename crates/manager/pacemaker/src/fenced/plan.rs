@@ -91,6 +91,8 @@ pub struct Plan {
     pub needs_split: bool,
     /// A node other than the target has left the ring since the request.
     pub has_lost_member: bool,
+    /// The target has been out of the ring since the request.
+    pub has_lost_target: bool,
     /// The phase that the current level has entered.
     pub phase: Phase,
     /// Why a peer cannot use a device that may cover the target.
@@ -148,6 +150,7 @@ impl Plan {
             delay_s,
             needs_split: false,
             has_lost_member: false,
+            has_lost_target: false,
             phase: Phase::Whole,
             obstacle: None,
         }

@@ -21,6 +21,7 @@ use qb::mainloop::{Interest, Loop, Signals, Token};
 use xml::Element;
 
 use super::core::{Core, Input, Output};
+use super::left_active_file;
 use super::sbd_watch::{Configuration, SbdWatch};
 use super::watchdog::Settings;
 use super::{config, sbd_check, sbd_library};
@@ -163,7 +164,8 @@ fn run(stand_alone: bool) -> io::Result<CrmExit> {
         core: Core::new(&own, seed)
             .with_pid(std::process::id())
             .with_incarnation(uuid())
-            .with_sbd(sbd::local_sbd()),
+            .with_sbd(sbd::local_sbd())
+            .with_left_active(left_active_file::read()),
         own,
         agent_dirs: AgentDirs::system(),
         runs: BTreeMap::new(),
@@ -222,6 +224,7 @@ fn run(stand_alone: bool) -> io::Result<CrmExit> {
         shell.core.handle_timeout(now());
         shell.drain();
         if let Some(exit) = shell.exit {
+            left_active_file::flush();
             return Ok(exit);
         }
     }
@@ -273,6 +276,7 @@ impl Shell {
                     self.start(job, &device, &agent, call, timeout);
                 }
                 Output::ReadMetadata { agent } => self.read_metadata(agent),
+                Output::StoreLeftActive(text) => left_active_file::write(text),
                 Output::Panic(why) => {
                     base::log!(Priority::Emerg, "Signaling parent to panic: {why}");
                     self.exit = Some(CrmExit::Panic);

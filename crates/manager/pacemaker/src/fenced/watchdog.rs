@@ -24,6 +24,7 @@ use xml::Element;
 
 use super::core::{Core, Output, ReplyTo};
 use super::device::Device;
+use super::left_active::LeftActive;
 use super::operation::{Operation, State};
 use super::plan::StepState;
 use super::wire;
@@ -158,6 +159,14 @@ pub(super) fn not_reset(node: &str) -> Outcome {
     Outcome::new(1, ExecStatus::Error).with_reason(reason)
 }
 
+/// Nor does the wait of a partition without quorum.
+pub(super) fn may_have_quorum(node: &str) -> Outcome {
+    let reason = format!(
+        "This partition has no quorum, so {node} may have it, and its watchdog would not reset it"
+    );
+    Outcome::new(1, ExecStatus::Error).with_reason(reason)
+}
+
 /// The failure of a request on sbd's disks that the target would not see. The agent reports success
 /// if the slot exists.
 pub(super) fn unread_slot(device: &Device, target: &str, flaw: &Flaw) -> Option<Outcome> {
@@ -214,6 +223,17 @@ impl Core {
     pub fn with_sbd(mut self, sbd: Sbd) -> Core {
         self.incarnations.set_own_sbd(sbd);
         self
+    }
+
+    /// Sets what the last fencer on this node has stored.
+    #[must_use]
+    pub fn with_left_active(mut self, stored: LeftActive) -> Core {
+        self.incarnations.left_active = stored;
+        self
+    }
+
+    pub(super) fn store_left_active(&mut self) {
+        self.outputs.extend(self.incarnations.left_active.take_text().map(Output::StoreLeftActive));
     }
 
     /// Announces whether the other fencers can rely on this node's sbd.

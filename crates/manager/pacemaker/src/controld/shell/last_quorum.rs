@@ -3,7 +3,6 @@
 //! moved or deleted together with the CIB.
 
 use std::fs;
-use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 use std::time::Duration;
@@ -11,6 +10,7 @@ use std::time::Duration;
 use qb::background::Background;
 
 use crate::controld::output::LastQuorum;
+use crate::state_file;
 
 static WRITER: Background = Background::new("last-quorum", 1);
 /// The value that waits for the disk. A newer one replaces it.
@@ -59,20 +59,9 @@ pub(super) fn flush() {
     WRITER.flush(Duration::from_secs(1));
 }
 
-fn replace(path: &Path, line: &str) -> io::Result<()> {
-    let new = path.with_extension("new");
-    let mut file = fs::File::create(&new)?;
-    file.write_all(line.as_bytes())?;
-    file.sync_all()?;
-    fs::rename(new, path)?;
-    fs::File::open(base::paths::CIB.path())?.sync_all()
-}
-
 fn store(path: &Path, line: Option<String>) {
     let Some(line) = line else { return drop(fs::remove_file(path)) };
-    if fs::read_to_string(path).ok().as_ref() != Some(&line)
-        && let Err(error) = replace(path, &line)
-    {
+    if let Err(error) = state_file::replace(path, &line) {
         // An old value would count against a CIB that is current.
         let _ = fs::remove_file(path);
         base::warning!(

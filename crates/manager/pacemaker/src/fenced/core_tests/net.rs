@@ -11,6 +11,7 @@ use base::{Now, Time};
 use xml::Element;
 
 use super::super::core::{Core, Input, Output};
+use super::super::left_active::LeftActive;
 use super::super::wire::attr;
 
 /// The token timeout: the peers detect a lost host after this many milliseconds.
@@ -55,6 +56,8 @@ pub(super) struct Net {
     pub(super) log: Vec<String>,
     /// Agents that are not installed: node, agent.
     pub(super) missing_agents: Vec<(&'static str, &'static str)>,
+    /// What each node has stored for [`LeftActive`].
+    files: BTreeMap<String, String>,
     /// The counter for operation ids.
     fresh: u32,
 }
@@ -78,6 +81,7 @@ impl Net {
             dead: Vec::new(),
             log: Vec::new(),
             missing_agents: Vec::new(),
+            files: BTreeMap::new(),
             fresh: 0,
         };
         net.update_peers();
@@ -154,6 +158,7 @@ impl Net {
                     self.input(node, Input::MetadataRead { agent, capabilities });
                 }
                 Output::Panic(_) => self.kill(node),
+                Output::StoreLeftActive(text) => _ = self.files.insert(node.to_owned(), text),
                 Output::Log(_, text) => self.log.push(text),
             }
         }
@@ -200,7 +205,8 @@ impl Net {
 
     /// Starts a new fencer on a host, and connects client 1.
     pub(super) fn restart(&mut self, node: &str) {
-        let core = Core::new(node, 7).with_pid(140 + self.ids[node]);
+        let stored = LeftActive::parse(self.files.get(node).map_or("", String::as_str));
+        let core = Core::new(node, 7).with_pid(140 + self.ids[node]).with_left_active(stored);
         self.nodes.insert(node.to_owned(), core);
         self.update_peers();
         self.connect(node, 1, "controller");

@@ -214,6 +214,10 @@ impl Core {
         // The result may have waited for the ring in which the target has rejoined.
         let is_down =
             is_good(outcome) && op.action != "on" && !op.is_overtaken && !op.target_is_back;
+        if is_good(outcome) && op.action != "on" {
+            self.incarnations.left_active.end(&target);
+            self.store_left_active();
+        }
         self.reply_to_waiters(id, outcome, &message);
         if is_shadow {
             self.operations.remove(id);

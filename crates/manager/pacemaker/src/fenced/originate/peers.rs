@@ -89,6 +89,7 @@ impl Core {
             let target = self.names.id_of(&op.target);
             let is_other = |id: &u32| Some(*id) != target;
             plan.has_lost_member |= before.difference(&self.ring).any(is_other);
+            plan.has_lost_target |= before.iter().all(is_other) || self.ring.iter().all(is_other);
             if let StepState::Watchdog { peer, .. } = &plan.step_state
                 && plan.has_lost_member
                 && before.symmetric_difference(&self.ring).any(is_other)
@@ -125,7 +126,9 @@ impl Core {
     pub(in crate::fenced) fn on_hello(&mut self, from: &str, message: &Element) {
         self.down.forget(from);
         let before = self.incarnations.of(from).cloned();
-        self.incarnations.record(from, message);
+        let is_peer = |node: &str| self.peers.keys().any(|it| it.eq_ignore_ascii_case(node));
+        self.incarnations.record(from, message, is_peer);
+        self.store_left_active();
         if self.incarnations.knows_flaws() && self.incarnations.of(from) != before.as_ref() {
             self.send(Some(from), self.hello());
         }

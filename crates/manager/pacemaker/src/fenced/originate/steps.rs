@@ -287,13 +287,20 @@ impl Core {
             return self.finish(now, id, &outcome, None);
         };
         match plan.step_state.clone() {
-            StepState::Watchdog { until, incarnation, .. } if until <= now.mono => {
-                let target = op.target.clone();
+            StepState::Watchdog { until, incarnation, peer: asked } if until <= now.mono => {
+                let (has_left, target) = (plan.has_lost_target, op.target.clone());
+                // If only its fencer has restarted, the node has stayed in the ring.
+                let has_stayed = !has_left
+                    && self.names.id_of(&target).is_some_and(|it| self.ring.contains(&it));
                 // Pacemaker's fencers have no incarnation.
                 let has_restarted = op.target_is_back
+                    && !has_stayed
                     && incarnation.is_none_or(|it| self.incarnations.of(&target) != Some(&it));
                 if self.peer_named(&target).is_some() && !has_restarted {
                     return self.step_ended(now, id, watchdog::not_reset(&target), false);
+                }
+                if self.lacks_quorum && asked.is_none() {
+                    return self.announce(id, watchdog::may_have_quorum(&target));
                 }
                 // The target may have shut down during the wait.
                 if let Some(outcome) = self.watchdog_refusal(&target) {
