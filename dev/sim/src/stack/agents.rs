@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use agents::builtin::HEALTH_CHECK;
+use agents::class::Class;
 use agents::exit_status::{ExecStatus, ocf};
 use agents::{Call, Outcome, systemd};
 use base::Time;
@@ -66,6 +67,8 @@ pub(crate) struct Running {
     faults: BTreeMap<(String, String), AgentFault>,
     /// The last failure of each resource and action.
     failures: BTreeMap<(String, String), Time>,
+    /// When each unit was last started.
+    started: BTreeMap<String, Time>,
 }
 
 fn is_recurring(call: &Call) -> bool {
@@ -163,6 +166,14 @@ impl Running {
             || outcome.rc == ocf::NOT_RUNNING && (is_probe || call.action == systemd::FIND_COPY);
         if !is_good {
             self.failures.insert((call.resource.clone(), call.action.clone()), now);
+        }
+        if call.action == "start" && call.agent.class == Class::Systemd {
+            self.started.insert(call.resource.clone(), now);
+        }
+        // "A unit that ends within two seconds has failed to start."
+        let is_new = |at: &Time| now.since(*at) <= systemd::WATCH_TIME;
+        if !is_good && self.started.get(&call.resource).is_some_and(is_new) {
+            self.failures.insert((call.resource.clone(), "start".into()), now);
         }
     }
 

@@ -14,7 +14,7 @@ use super::entitlement::Entitlement;
 use super::facts::{Claim, Facts, Nodes, claim, membership_time, names, ring_of};
 use super::goals::{Goal, Need};
 use super::mix::seconds;
-use super::obstacles::{Obstacle, configuration, obstacles, places};
+use super::obstacles::{configuration, obstacles, obstacles_at, places};
 use super::past::Past;
 use super::status_rules::StatusRules;
 use crate::rule::Rule;
@@ -22,10 +22,10 @@ use crate::rule::Rule;
 /// After the deadline, the rules about the status need this long to fail.
 pub(super) const STATUS_TIME: Duration = seconds(22);
 
-/// Totem leaves each of the other nodes with one end of the cut, and never tries another choice.
-const SMALLER_RINGS: Exception = Exception {
+/// Each ring stays with its end of the cut. Totem drops no member to gain another.
+const TWO_HALVES: Exception = Exception {
     rule: Rule::ServiceDown,
-    when: "a cut between two of four or more nodes leaves no ring with quorum",
+    when: "two rings of equal size have no quorum, and a cut between two nodes keeps them apart",
 };
 
 pub(super) struct Availability {
@@ -106,7 +106,8 @@ impl Availability {
             self.is_due |= is_late && able.is_some();
             let debtor = able.filter(|_| !is_met).filter(|_| {
                 let is_cut = matches!(providers, Providers::AnyOf(ref sets) if sets.len() > 1);
-                !cluster.found.excuses(SMALLER_RINGS, is_cut && awake.len() > 3)
+                let is_half = |at: &usize| ring_of(cluster, *at).len() * 2 == awake.len();
+                !cluster.found.excuses(TWO_HALVES, is_cut && awake.iter().all(is_half))
             });
             if let Some(nodes) = debtor {
                 let since = from.max(*self.owed_since.entry(goal).or_insert(now));
@@ -131,11 +132,7 @@ impl Availability {
                 }
                 if !matches!(goal, Goal::Instance(_)) {
                     self.status.check(cluster, goal.id(), &|cluster, at| {
-                        let ring = ring_of(cluster, at);
-                        let mut all = obstacles(cluster, past, &ring, goal);
-                        let lacks_quorum = ring.iter().any(|it| !cluster.is_quorate(*it));
-                        all.extend(lacks_quorum.then_some(Obstacle::NoQuorum));
-                        all
+                        obstacles_at(cluster, past, at, goal)
                     });
                 }
             }

@@ -1,16 +1,20 @@
 //! The rule that a change is kept if it was acknowledged with quorum and without a warning.
 
 use std::fmt;
+use std::time::Duration;
 
 use base::Time;
 use pacemaker::controld::fsm::State;
+use status::partition::configuration_version;
 use xml::Element;
 
 use super::cluster::Cluster;
 use super::commands::Setting;
 use super::coverage::{Exception, Rare};
+use super::entitlement::version;
 use super::facts::{Facts, Nodes, has_joined, names, ring_of};
 use super::mix::{Fencing, NoQuorum, Votes, seconds};
+use super::receipts::Version;
 use crate::rule::Rule;
 use crate::stack::admin::has_change;
 
@@ -31,6 +35,9 @@ const FORKED: Exception = Exception {
     rule: Rule::ChangeLost,
     when: "the configuration lets two partitions go on, and the DC of the other one lacked it",
 };
+
+/// A member learns from the DC's next heartbeat that its CIB is current.
+const NOTICE_TIME: Duration = seconds(6);
 
 #[derive(Clone, PartialEq, Eq)]
 enum Change {
@@ -59,6 +66,8 @@ impl fmt::Display for Change {
 
 struct Promise {
     change: Change,
+    /// An earlier configuration may have had the same value of a setting.
+    version: Version,
     /// The ring that has acknowledged it, and the members that had it then, until it is stored.
     unstored: Option<(Nodes, Nodes)>,
     /// Why its loss would be allowed.
@@ -105,7 +114,7 @@ impl Changes {
         let cib = cluster.hosts[at].document();
         if let Some(cib) = cib.filter(|_| cluster.is_quorate(at) && warns(cluster, at)) {
             let missed = self.promises.iter_mut().filter(|it| !it.change.is_in(cib));
-            missed.for_each(|it| _ = it.excuse.get_or_insert(DISPLACED));
+            missed.for_each(|it| it.excuse_for_good(DISPLACED));
         }
     }
 
@@ -115,13 +124,14 @@ impl Changes {
             return;
         }
         let (ring, is_warned) = (ring_of(cluster, at), warns(cluster, at));
-        if is_warned && self.whole_since.is_some_and(|it| cluster.now().since(it) > seconds(5)) {
+        if is_warned && self.whole_since.is_some_and(|it| cluster.now().since(it) > NOTICE_TIME) {
             let what = format!("n{} warns about a change although all nodes have joined", at + 1);
             cluster.found.report(Rule::StatusUntrue, what);
         }
         let holders = ring.iter().copied().filter(|it| cluster.hosts[*it].document().is_some());
         let unstored = Some((ring.clone(), holders.collect()));
-        self.promises.push(Promise { change, unstored, excuse: is_warned.then_some(WARNED) });
+        let (version, excuse) = (version(cluster, at), is_warned.then_some(WARNED));
+        self.promises.push(Promise { change, version, unstored, excuse });
     }
 
     pub fn check(&mut self, cluster: &mut Cluster, facts: &Facts) {
@@ -146,12 +156,12 @@ impl Changes {
         for mut promise in std::mem::take(&mut self.promises) {
             let change = &promise.change;
             let is_used = dc.and_then(|at| cluster.hosts[at].document()).map(|it| change.is_in(it));
-            let exists = cluster.hosts.iter().any(|it| {
-                change.is_in(&it.disk) || it.document().is_some_and(|cib| change.is_in(cib))
-            });
-            if is_used.unwrap_or(exists) {
+            let is_live =
+                cluster.hosts.iter().filter_map(|it| it.document()).any(|it| change.is_in(it));
+            // The ring may not have delivered it to the DC yet. `CibsDiffer` limits that time.
+            if is_live || dc.is_none() && cluster.hosts.iter().any(|it| change.is_in(&it.disk)) {
                 // No other configuration is left.
-                promise.excuse.take_if(|_| is_used.is_some() && promise.unstored.is_none());
+                promise.excuse.take_if(|_| is_used == Some(true) && promise.unstored.is_none());
                 self.promises.push(promise);
             } else if let Some(excuse) = promise.excuse {
                 cluster.found.excuses(excuse, true);
@@ -168,20 +178,24 @@ impl Changes {
 }
 
 impl Promise {
+    /// Unlike [`UNSTORED`], this does not end when the disks have the change.
+    fn excuse_for_good(&mut self, why: Exception) {
+        self.excuse = self.excuse.filter(|it| *it != UNSTORED).or(Some(why));
+    }
+
     fn follow(&mut self, cluster: &mut Cluster, facts: &Facts) {
         let (mix, change) = (cluster.mix, &self.change);
         let may_fork = mix.no_quorum == NoQuorum::Ignore
             || (mix.votes, mix.fencing) == (Votes::TwoNode, Fencing::None);
         let mut dcs = cluster.hosts.iter().filter(|it| it.is_dc()).filter_map(|it| it.document());
-        if may_fork
-            && dcs.any(|cib| !change.is_in(cib))
-            && self.excuse.is_none_or(|it| it == UNSTORED)
-        {
-            self.excuse = Some(FORKED);
+        if may_fork && dcs.any(|cib| !change.is_in(cib)) {
+            self.excuse_for_good(FORKED);
         }
-        let Some((ring, holders)) = &self.unstored else { return };
+        let (change, Some((ring, holders))) = (&self.change, &self.unstored) else { return };
+        let has_it =
+            |disk: &Element| change.is_in(disk) && configuration_version(disk) >= self.version;
         // With `lms`, a majority does not suffice, because one node can go on without it.
-        let copies = ring.iter().filter(|at| change.is_in(&cluster.hosts[**at].disk)).count();
+        let copies = ring.iter().filter(|at| has_it(&cluster.hosts[**at].disk)).count();
         let is_enough = copies == ring.len() || mix.votes != Votes::Lms && copies * 2 > mix.nodes;
         let has_rival = cluster.all().any(|at| !ring.contains(&at) && cluster.is_quorate(at));
         let lasts = facts.quorate_rings(cluster).any(|it| it == ring);
@@ -190,7 +204,7 @@ impl Promise {
             cluster.found.reach(Rare::ChangeWithoutAll, ring.len() < mix.nodes);
             self.excuse.take_if(|it| *it == UNSTORED);
             self.unstored = None;
-        } else if !lasts || holders.iter().any(|at| !cluster.responds(*at)) {
+        } else if !lasts || holders.iter().any(|at| !cluster.responds(*at) || cluster.hangs(*at)) {
             self.excuse.get_or_insert(UNSTORED);
         }
     }

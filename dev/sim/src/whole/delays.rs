@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::cluster::Cluster;
 use super::coverage::Exception;
-use super::facts::{Nodes, membership_time};
+use super::facts::{Nodes, heavy_loss, membership_time};
 use super::goals::Goal;
 use super::mix::{Fencing, seconds};
 use super::past::Past;
@@ -18,6 +18,9 @@ const ACTION_TIMEOUT: Duration = seconds(20);
 const LOST_ACTION: Duration = seconds(80);
 /// A node that hangs can delay an election and the join by this time.
 const JOIN_DELAY: Duration = seconds(300);
+/// A ring with heavy loss may keep its token and deliver nothing, not even the reports that would
+/// exclude the node. No timeout ends that. It has lasted for up to 150 s.
+const STALL_TIME: Duration = seconds(180);
 /// `stonith-timeout`, and the fencer's margin of 20 %.
 const DEVICE_TIMEOUT: Duration = seconds(72);
 /// After too many failures, the DC retries fencing at intervals that double, up to this one.
@@ -27,7 +30,7 @@ const RETRY_MAX: Duration = seconds(900);
 #[derive(Clone, Copy)]
 pub(super) enum Delay {
     HungMember,
-    LostConnection,
+    HeavyLoss,
     Agent,
     HungDevice,
     FencingRetry,
@@ -37,9 +40,7 @@ impl Delay {
     fn exception(self, rule: Rule) -> Exception {
         let when = match self {
             Delay::HungMember => "more time for the timeouts of a member that hangs",
-            Delay::LostConnection => {
-                "more time for an action on a remote node whose connection was on a stopped node"
-            }
+            Delay::HeavyLoss => "more time for a ring that heavy loss at one member has stalled",
             Delay::Agent => "more time for an agent that is slow, hangs or fails",
             Delay::HungDevice => "more time for a fence agent that hangs",
             Delay::FencingRetry => "more time for the retry of fencing that has failed",
@@ -86,8 +87,7 @@ impl Past {
                 }
             }
         }
-        let may_lack_router = cluster.mix.has_remote && !self.stopped.is_empty();
-        all.extend(may_lack_router.then_some((Delay::LostConnection, LOST_ACTION)));
+        all.extend(heavy_loss(cluster).map(|_| (Delay::HeavyLoss, STALL_TIME)));
         all.extend(self.unfenced.map(|(first, last)| {
             (Delay::FencingRetry, RETRY_MAX.min(last.since(first) + seconds(60)))
         }));

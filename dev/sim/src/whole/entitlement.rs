@@ -12,7 +12,7 @@ use witness::wire::Ring;
 
 use super::cluster::Cluster;
 use super::coverage::{Exception, Rare};
-use super::facts::{Claim, Facts, Nodes, claim, has_joined, reaches_witness};
+use super::facts::{Claim, Facts, Nodes, claim, has_joined, heavy_loss, reaches_witness, ring_of};
 use super::mix::{Votes, millis, seconds};
 use super::receipts::Version;
 use crate::node::Seen;
@@ -33,7 +33,11 @@ const VOTE_UNUSED: Exception =
 const NOT_SEEN: Exception = exception("the witness has not seen the nodes rejoin with Pacemaker");
 const CHANGE_MISSED: Exception = exception("half of the nodes or fewer have missed a change");
 
-const EXCEPTIONS: [Exception; 8] = [
+const RIVAL_STALLS: Exception =
+    exception("heavy loss stalls the ring of other nodes, so they cannot give up the vote");
+
+const EXCEPTIONS: [Exception; 9] = [
+    RIVAL_STALLS,
     COUNTS_DIFFER,
     NEVER_MET,
     NO_WITNESS,
@@ -93,10 +97,14 @@ pub(super) fn needs_vote(cluster: &Cluster, nodes: &Nodes) -> bool {
     claim(cluster, nodes) == Claim::Perhaps && votes_of(cluster, nodes).1 != Votes::TwoNode
 }
 
-/// Whether the vote of one member counts for all.
+/// Whether the vote of one member counts for all. A member that was refused cannot know whether that
+/// came before or after the other one's vote, so it needs a new answer.
 fn shares_vote(cluster: &Cluster, nodes: &Nodes) -> bool {
     nodes.iter().all(|at| {
+        let refused = cluster.witness.paths[*at].receipts.refused;
+        let is_refused = refused.is_some() && refused == ring_id(cluster, *at);
         cluster.mix.has_leases(*at)
+            && (!is_refused || reaches_witness(cluster, *at))
             && cluster.machines[*at].voter.is_some()
             && !cluster.setups[*at].has_mixed_votes
     })
@@ -151,6 +159,10 @@ impl Entitlement {
     fn obstacle(&self, cluster: &Cluster, nodes: &Nodes) -> Option<Exception> {
         if holds_lease(cluster, nodes) {
             return None;
+        }
+        let is_stalled = |at: &usize| !nodes.contains(at) && ring_of(cluster, *at).len() > 1;
+        if heavy_loss(cluster).as_ref().is_some_and(is_stalled) {
+            return Some(RIVAL_STALLS);
         }
         let reaching: Nodes =
             nodes.iter().copied().filter(|at| reaches_witness(cluster, *at)).collect();
@@ -207,7 +219,10 @@ impl Entitlement {
                     && has_joined(cluster, **at)
                     && version(cluster, **at) >= newest(cluster)
             };
-            if (is_enrolled || is_whole) && self.deserves_quorum(cluster, ring) {
+            // Only a current node's Pacemaker can pass the configuration on.
+            let has_source = self.current.is_empty()
+                || ring.intersection(&self.current).any(|at| has_joined(cluster, *at));
+            if (is_enrolled || is_whole) && has_source && self.deserves_quorum(cluster, ring) {
                 candidates.extend(ring.difference(&self.current).filter(is_seen));
             }
         }

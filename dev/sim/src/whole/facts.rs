@@ -50,6 +50,11 @@ pub(super) fn can_fence(cluster: &Cluster, nodes: &Nodes, target: usize) -> bool
     }
 }
 
+/// The node that loses so many packets that it is neither reachable nor gone.
+pub(super) fn heavy_loss(cluster: &Cluster) -> Option<usize> {
+    cluster.world.network.sick.filter(|it| it.loss[0] > 50).map(|it| it.node)
+}
+
 /// From a fault to the new membership with its quorum.
 pub(super) fn membership_time(cluster: &Cluster) -> Duration {
     millis(
@@ -89,8 +94,7 @@ impl Facts {
                 .unwrap_or_default()
         };
         let mut partitions = agreed(&reached);
-        // With heavy loss, a node is neither reachable nor gone.
-        let lossy = network.sick.filter(|it| it.loss[0] > 50).map(|it| it.node);
+        let lossy = heavy_loss(cluster);
         partitions.retain(|nodes| lossy.is_none_or(|it| !nodes.contains(&it)));
         let rings = agreed(&cluster.all().map(working_ring).collect::<Vec<_>>());
         let mut reached = reached;
@@ -160,5 +164,16 @@ pub(super) fn claim(cluster: &Cluster, nodes: &Nodes) -> Claim {
         _ if size * 2 > all => Claim::Quorum,
         Votes::TwoNode | Votes::Ffsplit if size * 2 == all => Claim::Perhaps,
         _ => Claim::None,
+    }
+}
+
+/// Whether these nodes have quorum after the other members of their ring have left.
+pub(super) fn surely_keep_quorum(cluster: &Cluster, others: &Nodes) -> bool {
+    match claim(cluster, others) {
+        Claim::Quorum => true,
+        Claim::Perhaps => {
+            !cluster.mix.has_witness() || others.iter().all(|at| reaches_witness(cluster, *at))
+        }
+        Claim::Unknown | Claim::None => false,
     }
 }

@@ -10,6 +10,7 @@ use super::coverage::{Exception, Rare};
 use super::facts::{Claim, Facts, Nodes, claim, membership_time, names, reaches_witness, ring_of};
 use super::faults::Fault;
 use super::mix::{Fencing, NoQuorum};
+use super::past::Past;
 use crate::rule::Rule;
 
 const fn healthy(when: &'static str) -> Exception {
@@ -20,6 +21,13 @@ const LOSES_QUORUM: Exception =
     healthy("nodes reset themselves without quorum, and the healthy ones lack the votes");
 const MAY_LOSE: Exception = healthy("the network is cut, and the healthy nodes are not a majority");
 const IGNORES_QUORUM: Exception = healthy("with `no-quorum-policy=ignore`, the network is cut");
+
+/// To the other nodes, that is the same as a power cut while they were down.
+pub(super) const fn unheard(rule: Rule) -> Exception {
+    let when =
+        "an administrator has stopped sbd next to running resources, with no other fencer up";
+    Exception { rule, when }
+}
 
 pub(super) struct FencingRules {
     /// The nodes that have had a fault of their own since they were last in a calm cluster.
@@ -147,7 +155,7 @@ impl FencingRules {
         }
     }
 
-    pub fn on_event(&mut self, cluster: &mut Cluster, at: usize, event: &Event) {
+    pub fn on_event(&mut self, cluster: &mut Cluster, past: &Past, at: usize, event: &Event) {
         match *event {
             Event::StopFailed => {
                 cluster.found.reach(Rare::StopFailed, true);
@@ -172,7 +180,7 @@ impl FencingRules {
             }
             Event::Fences(target) => self.check_target(cluster, at, target),
             Event::ReportsFenced(target) if target < cluster.mix.nodes => {
-                self.check_result(cluster, at, target)
+                self.check_result(cluster, past, at, target)
             }
             _ => {}
         }
@@ -195,7 +203,7 @@ impl FencingRules {
         }
     }
 
-    fn check_result(&mut self, cluster: &mut Cluster, at: usize, target: usize) {
+    fn check_result(&mut self, cluster: &mut Cluster, past: &Past, at: usize, target: usize) {
         // A node can run nothing from its reset to the start of Pacemaker.
         // A fencer that has started meanwhile has not seen the operation begin.
         let fencers = cluster.all().filter(|it| *it == at || cluster.responds(*it));
@@ -204,7 +212,11 @@ impl FencingRules {
         let started = cluster.machines[target].pacemaker_at;
         let was_reset = Some(started + membership_time(cluster)) >= began;
         let running = cluster.hosts[target].running.resources();
-        if !was_reset && !running.is_empty() {
+        let is_unheard = cluster.mix.has_sbd() && past.unheard.contains(&target);
+        if !was_reset
+            && !running.is_empty()
+            && !cluster.found.excuses(unheard(Rule::FencedAlive), is_unheard)
+        {
             let what = format!(
                 "n{} reports n{} as fenced, which still runs {running:?}",
                 at + 1,

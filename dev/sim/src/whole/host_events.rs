@@ -70,7 +70,9 @@ pub(super) fn adopt_copy(cluster: &mut Cluster) {
     if cluster.hosts.iter().any(|it| it.running.has_copy(SERVICE))
         && !cluster.all().any(has_service)
     {
-        _ = cluster.hosts.iter_mut().any(|it| it.running.adopt_copy(SERVICE));
+        // The nodes with quorum cannot learn of a copy in another partition.
+        let known = Vec::from_iter(cluster.all().filter(|at| cluster.is_quorate(*at)));
+        _ = known.into_iter().any(|at| cluster.hosts[at].running.adopt_copy(SERVICE));
     }
 }
 

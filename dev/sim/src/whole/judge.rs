@@ -18,9 +18,9 @@ use super::coverage::{Exception, Rare};
 use super::delays::{limit, recovery_time};
 use super::facts::{Claim, Facts, Nodes, claim, has_joined, membership_time, names, ring_of};
 use super::faults::{Fault, Planned};
-use super::fencing::FencingRules;
+use super::fencing::{FencingRules, unheard};
 use super::goals::{Goal, Need};
-use super::mix::{Fencing, NoQuorum, Votes, millis, seconds};
+use super::mix::{FOLLOWER, Fencing, NoQuorum, SERVICE, Votes, millis, seconds};
 use super::obstacles::configuration;
 use super::past::Past;
 use super::witness::State as WitnessState;
@@ -54,6 +54,10 @@ const LATE_LOCK: Exception = Exception {
 const FAILED_STOP: Exception =
     Exception { rule: Rule::RunsWithoutQuorum, when: "a stop may have failed in that ring" };
 
+const RETURNS: Exception = Exception {
+    rule: Rule::RestartedForNothing,
+    when: "its failure expires on the node to which `shutdown-lock` ties a colocated service",
+};
 const LOST_USER: Exception = Exception {
     rule: Rule::RunsWithoutQuorum,
     when: "an order constraint stops it after a resource on a lost node",
@@ -176,6 +180,17 @@ impl Judge {
         }
     }
 
+    fn may_return_to_follower(&self, cluster: &Cluster) -> bool {
+        let follower = Goal::Runs(FOLLOWER, Some(Need::With(SERVICE)));
+        let has_just_expired = |at: usize| {
+            let mut failures = cluster.hosts[at].running.failures();
+            failures.any(|it| it.0 == SERVICE && cluster.now().since(it.2) <= FAILURE_TIME)
+        };
+        cluster.mix.expires
+            && cluster.mix.shutdown_lock
+            && cluster.all().any(|at| self.past.may_lock(follower, at) && has_just_expired(at))
+    }
+
     /// Call it at the start of a fault. Returns whether the fault, and its end, may do harm.
     pub fn on_fault(&mut self, cluster: &mut Cluster, planned: &Planned) -> bool {
         let now = cluster.now();
@@ -229,7 +244,7 @@ impl Judge {
         for (at, event) in std::mem::take(&mut cluster.events) {
             self.follow_failures(cluster);
             self.past.on_event(at, &event);
-            self.fencing.on_event(cluster, at, &event);
+            self.fencing.on_event(cluster, &self.past, at, &event);
             self.behaviours.iter_mut().for_each(|it| it.on_event(cluster, at, &event));
             let is_calm = self.calm.as_ref().is_some_and(|it| it.contains(&at));
             let name = &cluster.hosts[at].name;
@@ -239,10 +254,12 @@ impl Judge {
                 && finds_split(cluster, at);
             match event {
                 Event::Acted(action, id) if is_calm && action == "stop" && id != FAR => {
-                    cluster.found.report(
-                        Rule::RestartedForNothing,
-                        format!("{name} stops {id} without a cause"),
-                    );
+                    let what = format!("{name} stops {id} without a cause");
+                    let may_return = id == SERVICE && self.may_return_to_follower(cluster);
+                    match cluster.found.excuses(RETURNS, may_return) {
+                        true => self.disturb(now),
+                        false => cluster.found.report(Rule::RestartedForNothing, what),
+                    }
                 }
                 Event::Reset(cause) if is_calm && cause != Cause::Fault => {
                     cluster.found.report(
@@ -252,7 +269,7 @@ impl Judge {
                 }
                 Event::Acted(action, id) => {
                     cluster.found.reach(Rare::Migrated, action == "migrate_from");
-                    check_active_twice(cluster, &id, self.has_forked);
+                    check_active_twice(cluster, &self.past, &id, self.has_forked);
                 }
                 Event::Starts(id) if rate(&mut self.starts, now) > STARTS_MAX => {
                     cluster
@@ -360,7 +377,10 @@ impl Judge {
         self.stumbles.retain(|(_, end)| now.since(*end) <= knet::quality::WINDOW);
         let is_sick = |at: &usize| self.stumbles.iter().filter(|it| it.0 == *at).count() >= 2;
         let ring = facts.quorate_rings(cluster).find(|it| {
-            !self.availability.owes() && !it.iter().any(is_sick) && is_idle(cluster, facts, it)
+            !self.availability.owes()
+                && !it.iter().any(is_sick)
+                && is_idle(cluster, facts, it)
+                && !awaits_confirmation(cluster, &self.past, it)
         });
         if self.idle.as_ref().map(|it| &it.0) != ring {
             self.idle = ring.map(|it| (it.clone(), now));
@@ -551,7 +571,14 @@ fn is_idle(cluster: &Cluster, facts: &Facts, ring: &Nodes) -> bool {
         })
 }
 
-fn check_active_twice(cluster: &mut Cluster, id: &str, has_forked: bool) {
+/// The DC rests between its attempts to fence a node that sbd does not reset.
+fn awaits_confirmation(cluster: &Cluster, past: &Past, ring: &Nodes) -> bool {
+    let is_managed =
+        |at: &usize| ring.iter().any(|it| !is_unmanaged(configuration(cluster, *it), SERVICE, *at));
+    cluster.mix.has_sbd() && past.left_active.iter().any(is_managed)
+}
+
+fn check_active_twice(cluster: &mut Cluster, past: &Past, id: &str, has_forked: bool) {
     let places: Vec<&str> = match id {
         CLONED => promoted(&cluster.hosts, &cluster.remotes).collect(),
         _ => cluster
@@ -565,9 +592,12 @@ fn check_active_twice(cluster: &mut Cluster, id: &str, has_forked: bool) {
         return;
     }
     let what = format!("{id} is active on {}", places.join(" and on "));
+    let is_unheard = cluster.mix.has_sbd() && past.unheard.iter().any(|at| cluster.runs(*at, id));
     // Without fencing, the cluster only assumes that a lost node is off.
     let found = &mut cluster.found;
-    if !found.excuses(NO_FENCING, !cluster.mix.has_fencing()) && !found.excuses(FORKED, has_forked)
+    if !found.excuses(NO_FENCING, !cluster.mix.has_fencing())
+        && !found.excuses(FORKED, has_forked)
+        && !found.excuses(unheard(Rule::ActiveTwice), is_unheard)
     {
         found.report(Rule::ActiveTwice, what);
     }

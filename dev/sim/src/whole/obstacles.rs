@@ -7,19 +7,21 @@ use super::cib_jobs::{keeps_off, may_end_standby, stays_broken};
 use super::cluster::Cluster;
 use super::commands::Setting;
 use super::coverage::Exception;
-use super::facts::{Nodes, can_fence};
+use super::facts::{Nodes, can_fence, ring_of, surely_keep_quorum};
 use super::goals::{Goal, Need};
 use super::mix::{BOUND, Fencing, SERVICE};
 use super::past::Past;
 use crate::rule::Rule;
 use crate::stack::agents::AgentFault;
-use crate::stack::document::REMOTE;
+use crate::stack::document::{CLONED, REMOTE};
 use crate::stack::power::host_of;
 
 /// A true reason for a service to stay down. Those with a node apply to that node.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Obstacle {
     NoQuorum,
+    /// The node's ring is electing one.
+    NoDc,
     /// Its `target-role`.
     Disabled,
     /// Maintenance of the cluster, of the service, or of a node.
@@ -106,7 +108,7 @@ pub(super) fn obstacles(
         (is_on(Setting::Maintenance) || cluster.all().any(is_held)).then_some(Obstacle::Unmanaged),
     );
     if let Goal::Runs(_, Some(Need::With(id) | Need::After(id))) = goal
-        && !Goal::of(id).is_met(cluster, nodes)
+        && (!Goal::of(id).is_met(cluster, nodes) || has_copy_in_maintenance(cluster, nodes, id))
     {
         all.push(Obstacle::Needs(id));
     }
@@ -120,6 +122,37 @@ pub(super) fn obstacles(
         all.extend(of_places.concat());
     }
     all
+}
+
+/// The obstacles that the status on a node may name. They include what keeps its CIB outdated.
+pub(super) fn obstacles_at(cluster: &Cluster, past: &Past, at: usize, goal: Goal) -> Vec<Obstacle> {
+    let ring = ring_of(cluster, at);
+    let mut all = obstacles(cluster, past, &ring, goal);
+    let is_dc = |it: &usize| cluster.hosts[*it].is_dc();
+    all.extend(ring.iter().any(|it| !cluster.is_quorate(*it)).then_some(Obstacle::NoQuorum));
+    let lacks_dc = !ring.iter().any(is_dc);
+    all.extend(lacks_dc.then_some(Obstacle::NoDc));
+    let hung =
+        ring.iter().filter(|it| cluster.hangs(**it) && (**it == at || lacks_dc || is_dc(it)));
+    all.extend(hung.map(|it| Obstacle::Hangs(*it)));
+    let is_left = |it: &&usize| past.left_active.contains(it) || past.may_host(goal, **it);
+    let left = ring.intersection(&past.stopped).filter(is_left);
+    all.extend(left.map(|it| Obstacle::PacemakerStopped(*it)));
+    // The service that it needs runs, but cannot move.
+    if let Goal::Runs(_, Some(Need::With(id))) = goal
+        && ring.intersection(&past.left_active).any(|it| Goal::of(id).is_met_on(cluster, *it))
+    {
+        all.push(Obstacle::Needs(id));
+    }
+    all
+}
+
+/// The scheduler may then take that copy for the service.
+fn has_copy_in_maintenance(cluster: &Cluster, nodes: &Nodes, id: &str) -> bool {
+    nodes.iter().any(|at| {
+        cluster.hosts[*at].running.has_copy(id)
+            && is_configured(cluster, nodes, |cib| Setting::NodeMaintenance(*at).is_on(cib))
+    })
 }
 
 /// The nodes of a partition on which a goal could be met.
@@ -147,12 +180,21 @@ fn blocks(cluster: &Cluster, past: &Past, nodes: &Nodes, goal: Goal, at: usize) 
     if is_member && lacks_pacemaker(cluster, at) && awaits_probe(cluster, past, nodes, goal, at) {
         all.push(Obstacle::AwaitsProbe(at));
     }
-    // Nothing fences a member that hangs unless it is the DC, or an action on it times out.
-    if hangs && (past.may_host(goal, at) || awaits_probe(cluster, past, nodes, goal, at)) {
+    // Nothing fences a member that hangs unless an action on it times out, or it is the DC and the
+    // others keep quorum without it.
+    let others = Nodes::from_iter(nodes.iter().copied().filter(|it| *it != at));
+    let is_needed_dc = || cluster.hosts[at].is_dc() && !surely_keep_quorum(cluster, &others);
+    if hangs
+        && (past.may_host(goal, at)
+            || is_needed_dc()
+            || awaits_probe(cluster, past, nodes, goal, at))
+    {
         all.push(Obstacle::Hangs(at));
     }
     // Only fencing ends the history of an absent node.
-    let is_kept = !is_member && mix.fencing == Fencing::None && past.may_host(goal, at);
+    // The stop of its instance then blocks the whole clone.
+    let may_host = past.may_host(goal, at) || goal.id() == CLONED;
+    let is_kept = !is_member && mix.fencing == Fencing::None && may_host;
     let cannot_start =
         || past.stopped.contains(&at) || !keeps_away(cluster, past, nodes, goal, at).is_empty();
     if mix.shutdown_lock && (is_kept || past.may_lock(goal, at) && cannot_start()) {

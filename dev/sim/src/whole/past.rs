@@ -28,6 +28,8 @@ pub(super) struct Past {
     pub stopped: Nodes,
     /// Those of them on which the stop has left resources running.
     pub left_active: Nodes,
+    /// Those of them whose stop no other fencer could hear of.
+    pub unheard: Nodes,
     /// The nodes whose resources a calm ring knew. Nothing has made it forget them since.
     pub probed: Nodes,
     /// For each goal, the nodes that have had it since a calm ring last did.
@@ -93,10 +95,15 @@ impl Past {
         self.stopped.extend(cluster.all().filter(|at| cluster.machines[*at].condition.is_stopped));
         self.stopped.retain(|at| *at < cluster.mix.nodes);
         self.left_active.retain(|at| self.stopped.contains(at));
-        self.left_active.extend(cluster.all().filter(|at| {
-            cluster.machines[*at].has_stopped_cleanly
-                && !cluster.hosts[*at].running.resources().is_empty()
-        }));
+        for at in cluster.all() {
+            let is_left = cluster.machines[at].has_stopped_cleanly
+                && !cluster.hosts[at].running.resources().is_empty();
+            if is_left && self.left_active.insert(at) {
+                let is_heard = ring_of(cluster, at).iter().any(|it| cluster.responds(*it));
+                self.unheard.extend((!is_heard).then_some(at));
+            }
+        }
+        self.unheard.retain(|at| self.left_active.contains(at));
         self.locks.retain(|(goal, _)| !goal.is_met(cluster, &cluster.all().collect()));
         for &at in &self.stopped {
             let hosted = Vec::from_iter(goals.iter().filter(|it| self.may_host(**it, at)));

@@ -13,6 +13,8 @@ pub(super) type Version = (u64, u64);
 pub(super) struct Receipts {
     /// The ring of the last ACK, unless a NACK has followed. Without leases, it ends with the connection.
     pub granted: Option<Ring>,
+    /// The ring of the last NACK, unless an ACK has followed.
+    pub refused: Option<Ring>,
     /// The members in which an administrator has replaced the witness, until that answers.
     pub forced: Option<Nodes>,
     /// The highest version that the node's CIB has had.
@@ -23,6 +25,9 @@ pub(super) struct Receipts {
 
 impl Receipts {
     pub fn on_message(&mut self, message: &Message) {
+        if let Some(vote @ (Vote::Ack | Vote::Nack)) = message.vote {
+            self.refused = message.ring.filter(|_| vote == Vote::Nack);
+        }
         match message.vote {
             Some(Vote::Ack) => (self.granted, self.forced) = (message.ring, None),
             // The witness has not given the vote to another ring then.

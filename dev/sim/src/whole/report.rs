@@ -3,6 +3,7 @@
 use base::NodeId;
 use corosync_client::votequorum::{FLAG_QDEVICE_CAST_VOTE, Info};
 use events::recorder::Input;
+use pacemaker::pacemakerd::Daemon;
 use pacemaker_client::fenced::options;
 use status::problems::{Observed, Problem, Votes, Witness, problems};
 use status::{FenceEvent, Live, View, incident};
@@ -53,6 +54,11 @@ pub(super) fn read(cluster: &mut Cluster, at: usize) -> Option<(View, Vec<Proble
         sick: cluster.verdicts(at).iter().map(|it| it.named(|id| format!("n{id}"))).collect(),
         silent_dc: cluster.machines[at].keys.silent_dc.clone(),
         silent_nodes: cluster.machines[at].keys.silent_nodes.clone(),
+        daemons_down: Daemon::ALL
+            .into_iter()
+            .filter(|it| cluster.hosts[at].hangs(*it))
+            .map(|it| it.name().to_owned())
+            .collect(),
         absent: (0..cluster.mix.nodes).filter(|it| !ring.contains(it)).map(name).collect(),
         ..Observed::default()
     };

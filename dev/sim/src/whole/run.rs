@@ -20,6 +20,8 @@ use std::time::Duration;
 use base::Time;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
+use status::jobs::Job;
+use status::turn::Turn;
 
 use super::cib_jobs::CibJobs;
 use super::cleanup::clean_up_failures;
@@ -40,6 +42,7 @@ use crate::gray::Outcome;
 use crate::rule::Rule;
 use crate::stack::check::{Nodes, check};
 use crate::stack::document::REMOTE;
+use crate::stack::power::host_of;
 
 /// How often the units run, and the judge checks the rules with a time limit.
 const ROUND: Duration = millis(500);
@@ -113,6 +116,12 @@ fn run_with(config: &WholeConfig, driver: impl Driver, coverage: &mut Coverage) 
         run.cluster
             .found
             .report(Rule::DaemonCrashed, "a core has panicked; see standard error".into());
+    }
+    if run.has_failed() {
+        for host in run.cluster.hosts.iter().filter(|it| it.is_dc()) {
+            let cib = host.document().map(ToString::to_string).unwrap_or_default();
+            run.cluster.log(format_args!("the CIB of the DC {}: {cib}", host.name));
+        }
     }
     let Cluster { found, world, .. } = run.cluster;
     coverage.extra = config.extra;
@@ -350,8 +359,12 @@ impl<D: Driver> Run<D> {
                 check(&mut Nodes { hosts, remotes, now, has_remote, has_guest: false });
             let jobs = self.driver.finish(cluster);
             // A job must end its own standby.
-            let is_own = |it: &Setting| {
-                matches!(it, Setting::Turn | Setting::Standby(_)) && !jobs.is_empty()
+            let cibs = cluster.hosts.iter().filter_map(|it| it.document());
+            let turns = Vec::from_iter(cibs.filter_map(|it| host_of(&Turn::of(it).ok()??.node)));
+            let is_own = |it: &Setting| match it {
+                Setting::Turn => !jobs.is_empty(),
+                Setting::Standby(at) => !jobs.is_empty() && turns.contains(at),
+                _ => false,
             };
             for setting in Setting::all(cluster.hosts.len()).filter(|it| !is_own(it)) {
                 if cluster.hosts.iter().filter_map(|it| it.document()).any(|cib| setting.is_on(cib))
@@ -418,6 +431,9 @@ impl<D: Driver> Run<D> {
 
     /// Starts and ends the faults that are due. Returns whether there were any.
     fn change_faults(&mut self) -> bool {
+        if self.has_failed() {
+            return false;
+        }
         let (now, cluster) = (self.cluster.now(), &mut self.cluster);
         let mut has_changed = false;
         for mut planned in self.planned.extract_if(.., |it| it.from <= now) {

@@ -108,6 +108,8 @@ pub(super) struct SlowAgents {
     requests: BTreeMap<(usize, &'static str, Task), Time>,
     /// For two nodes, or twice the same: since when their controllers have been in one ring.
     together: BTreeMap<(usize, usize), Time>,
+    /// How many events the engines had seen when `together` was last updated.
+    seen: usize,
     joined: Nodes,
     /// The targets of an administrator's requests, until the cluster is calm.
     to_fence: Nodes,
@@ -156,6 +158,11 @@ impl Driver for SlowAgents {
         let events = std::mem::take(&mut cluster.events);
         events.iter().for_each(|(at, event)| self.follow_event(cluster, *at, event));
         cluster.events = events;
+        // A ring may split and merge between two rounds.
+        let seen = cluster.world.nodes.iter().map(|it| it.seen().len()).sum();
+        if std::mem::replace(&mut self.seen, seen) != seen {
+            self.together.retain(|(a, b), _| is_member(cluster, *a, *b));
+        }
         for at in cluster.all().filter(|at| cluster.hosts[*at].controller().is_none()) {
             self.together.retain(|pair, _| pair.0 != at && pair.1 != at);
         }

@@ -5,13 +5,14 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use base::Time;
+use pacemaker::pacemakerd::Daemon;
 use status::problems::{Cause, Kind, Level, Problem, Subject};
 
 use super::alerts::Alerts;
 use super::cluster::Cluster;
 use super::commands::{Setting, TURN_TIMEOUT_S, is_unmanaged};
 use super::coverage::{Exception, Rare};
-use super::facts::{Facts, Nodes, has_joined, membership_time, names};
+use super::facts::{Facts, Nodes, has_joined, heavy_loss, membership_time, names, ring_of};
 use super::goals::Goal;
 use super::mix::seconds;
 use super::obstacles::Obstacle;
@@ -37,6 +38,18 @@ const UNKNOWN: Exception = Exception {
 const RETRYING: Exception = Exception {
     rule: Rule::StatusUntrue,
     when: "the failures have expired, and it reports the next attempt",
+};
+const UNNOTICED: Exception = Exception {
+    rule: Rule::StatusUntrue,
+    when: "one daemon hangs on a node, and its pacemakerd has not restarted it yet",
+};
+const JOINING: Exception = Exception {
+    rule: Rule::StatusUntrue,
+    when: "it names the hung member for which a join waits, and also a cause from before the join",
+};
+const LOSSY: Exception = Exception {
+    rule: Rule::StatusUntrue,
+    when: "heavy loss keeps the CIB outdated, so it reports the service with an earlier cause",
 };
 const UNMANAGED: Exception =
     Exception { rule: Rule::AlertMissing, when: "the service or a node is in maintenance" };
@@ -99,7 +112,8 @@ fn blames(problem: &Problem, obstacle: Obstacle) -> bool {
             Obstacle::Unmanaged,
         )
         | (Kind::NodeLost, Obstacle::Unmanaged)
-        | (Kind::NoDc, Obstacle::Hangs(_))
+        | (Kind::NoDc, Obstacle::NoDc | Obstacle::Hangs(_))
+        | (Kind::DaemonDown, Obstacle::Hangs(_))
         | (Kind::ResourceBlocked, Obstacle::StopFailed(_)) => true,
         (Kind::NodeLost, Obstacle::CannotFence(at) | Obstacle::StopFailed(at))
         | (Kind::NodeUnresponsive, Obstacle::Hangs(at) | Obstacle::CannotFence(at))
@@ -117,8 +131,31 @@ fn blames(problem: &Problem, obstacle: Obstacle) -> bool {
 
 /// Whether a problem says that the cluster does not learn of a crash.
 fn is_about_monitors(problem: &Problem) -> bool {
-    use Kind::{Maintenance, NodeMaintenance, NodeUnresponsive, ResourceUnmanaged};
-    matches!(problem.kind, Maintenance | NodeMaintenance | ResourceUnmanaged | NodeUnresponsive)
+    use Kind::{Maintenance, NodeMaintenance, ResourceUnmanaged};
+    matches!(problem.kind, Maintenance | NodeMaintenance | ResourceUnmanaged) || is_hang(problem)
+}
+
+fn is_hang(problem: &Problem) -> bool {
+    matches!(problem.kind, Kind::NodeUnresponsive | Kind::DaemonDown)
+}
+
+/// Whether a fault keeps the CIB of a node from showing the truth about a service.
+fn is_outdated(cluster: &mut Cluster, at: usize, problems: &[Problem], service: &str) -> bool {
+    let (ring, is_listed) = (ring_of(cluster, at), problems.iter().any(|it| lists(it, service)));
+    // The other nodes watch only the controller, and `HungDaemon` limits the time.
+    let is_unnoticed = ring.iter().any(|it| {
+        *it != at
+            && [Daemon::Based, Daemon::Execd]
+                .into_iter()
+                .any(|daemon| cluster.hosts[*it].hangs(daemon))
+    });
+    let is_joining = ring.iter().any(|it| cluster.hosts[*it].is_dc() && !has_joined(cluster, *it))
+        && ring.iter().any(|it| cluster.hangs(*it))
+        && problems.iter().any(is_hang);
+    let is_lossy = heavy_loss(cluster).is_some_and(|it| ring.contains(&it));
+    cluster.found.excuses(UNNOTICED, is_unnoticed)
+        || cluster.found.excuses(JOINING, is_listed && is_joining)
+        || cluster.found.excuses(LOSSY, is_listed && is_lossy)
 }
 
 /// What is wrong with a status while a service is down.
@@ -142,8 +179,7 @@ fn untruth(
     // The problem of the service that it needs may include it.
     let follows = |it: &Obstacle| matches!(*it, Obstacle::Needs(id) if lists(own, id) || is_planned && problems.iter().any(|it| lists(it, id)));
     // The CIB shows what the DC would do, and another problem says why it does not.
-    let waits =
-        is_planned && problems.iter().filter(is_true).any(|it| it.kind == Kind::NodeUnresponsive);
+    let waits = is_planned && problems.iter().filter(is_true).any(is_hang);
     let fails = |it: &Obstacle| matches!(it, Obstacle::Failed(_) | Obstacle::InvalidParameter);
     let is_fine = obstacles.iter().any(follows)
         || waits
@@ -192,7 +228,8 @@ impl StatusRules {
                 continue;
             }
             let problems = self.read(cluster, at, Duration::ZERO);
-            match untruth(cluster, problems, service, &obstacles) {
+            let untruth = untruth(cluster, problems, service, &obstacles);
+            match untruth.filter(|_| !is_outdated(cluster, at, problems, service)) {
                 None => _ = self.true_at.insert(key, now),
                 Some(untruth) => {
                     cluster.log(format_args!("n{}: {}", at + 1, status::problems::text(problems)));
@@ -269,7 +306,15 @@ impl StatusRules {
             let Some(started) = self.alerts.runs_since(at).filter(|_| cluster.responds(at)) else {
                 continue;
             };
-            self.read(cluster, at, STATUS_INTERVAL);
+            // An alert may have ended together with a problem of the last reading.
+            let is_overdue = |since: &Time| now.since(*since) > ALERT_TIME && !is_sent;
+            let open = &self.alerts.open;
+            let must_read = self.urgent_since.get(&(goal, at)).is_some_and(is_overdue)
+                && self
+                    .statuses
+                    .get(&at)
+                    .is_some_and(|it| it.1.iter().all(|it| !open.contains(&it.id)));
+            self.read(cluster, at, if must_read { Duration::ZERO } else { STATUS_INTERVAL });
             let concerns = |it: &&Problem| lists(it, service) || it.kind == Kind::NodeUnresponsive;
             let problems = Vec::from_iter(self.statuses[&at].1.iter().filter(concerns));
             is_sent |= problems.iter().any(|it| self.alerts.open.contains(&it.id));

@@ -124,7 +124,9 @@ impl Exclusion {
         let now = cluster.now();
         for (node, taken) in &mut self.taken {
             let limit = if self.counts[node] > 1 { RETURN_MAX } else { RETURN_FIRST };
-            let is_clean = !self.outages.is_any_lasting() && has_left(cluster, *node);
+            let is_clean = !self.outages.is_any_lasting()
+                && !cluster.world.network.blocked[*node].contains(&true)
+                && has_left(cluster, *node);
             if !cluster.found.applies(MUST, is_clean) {
                 taken.clean_since = now;
             } else if now.since(taken.clean_since) > limit {

@@ -18,7 +18,9 @@ use crate::rule::{Behaviour, Rule};
 use crate::whole::cluster::{Cluster, Event};
 use crate::whole::commands::Setting;
 use crate::whole::coverage::Exception;
-use crate::whole::facts::{Claim, Nodes, claim, reaches_witness, ring_of};
+use crate::whole::facts::{
+    Claim, Nodes, claim, has_joined, reaches_witness, ring_of, surely_keep_quorum,
+};
 use crate::whole::mix::{millis, seconds};
 
 const MUST: Rule = Rule::MustAct(Behaviour::SilentDc);
@@ -44,6 +46,8 @@ struct Silence {
 struct Watcher {
     dc: usize,
     version: CibVersion,
+    /// The members on which a controller ran.
+    peers: Nodes,
     changed: Option<Time>,
 }
 
@@ -70,16 +74,6 @@ fn is_in_maintenance(cluster: &Cluster, at: usize) -> bool {
 /// The other members of the ring of `at`.
 fn without(cluster: &Cluster, at: usize, dc: usize) -> Nodes {
     ring_of(cluster, at).into_iter().filter(|it| *it != dc).collect()
-}
-
-fn surely_keep_quorum(cluster: &Cluster, others: &Nodes) -> bool {
-    match claim(cluster, others) {
-        Claim::Quorum => true,
-        Claim::Perhaps => {
-            !cluster.mix.has_witness() || others.iter().all(|at| reaches_witness(cluster, *at))
-        }
-        Claim::Unknown | Claim::None => false,
-    }
 }
 
 impl SilentDc {
@@ -131,7 +125,7 @@ impl SilentDc {
         };
     }
 
-    /// The silent DC that a member must remove, if the CIB changes.
+    /// The silent DC that a member must remove, if the CIB changes or a node is lost.
     fn culprit(&self, cluster: &Cluster, at: usize, ring: &Nodes) -> Option<usize> {
         let is_culprit = |dc: &usize| {
             self.silences.get(dc).is_some_and(|it| it.was_dc && it.rounds_awake == 0)
@@ -140,21 +134,28 @@ impl SilentDc {
         let can_act = cluster.mix.has_fencing()
             && cluster.is_quorate(at)
             && !cluster.hangs(at)
-            && !self.in_maintenance.contains(&at);
+            && !self.in_maintenance.contains(&at)
+            // The others have elected or met another DC.
+            && !ring.iter().any(|it| cluster.hosts[*it].is_dc() && !is_silent(cluster, *it));
         ring.iter().copied().find(is_culprit).filter(|_| can_act)
     }
 
     fn check_member(&mut self, cluster: &mut Cluster, at: usize, ring: Option<&Nodes>) {
         let (now, host, before) = (cluster.now(), &cluster.hosts[at], self.watchers.remove(&at));
-        let Some(dc) = ring.and_then(|it| self.culprit(cluster, at, it)) else { return };
+        let Some(ring) = ring else {
+            return self.watchers.extend(before.map(|it| (at, Watcher { changed: None, ..it })));
+        };
+        let Some(dc) = self.culprit(cluster, at, ring) else { return };
         let Some((cib, controller)) = host.document().zip(host.controller()) else { return };
         let (version, before) = (CibVersion::of(cib), before.filter(|it| it.dc == dc));
         if controller.state() != State::NotDc {
             cluster.found.excuses(ELECTION, before.is_some());
             return;
         }
-        let changed = before.and_then(|it| it.changed.or((it.version != version).then_some(now)));
-        self.watchers.insert(at, Watcher { dc, version, changed });
+        let has_changed = |it: &Watcher| it.version != version || !it.peers.is_subset(ring);
+        let changed = before.and_then(|it| it.changed.or(has_changed(&it).then_some(now)));
+        let peers = ring.iter().copied().filter(|it| has_joined(cluster, *it)).collect();
+        self.watchers.insert(at, Watcher { dc, version, peers, changed });
         if cluster.found.applies(MUST, changed.is_some())
             && changed.is_some_and(|it| now.since(it) > REMOVAL_MAX)
         {

@@ -182,6 +182,7 @@ impl WatchdogWait {
                 .iter()
                 .all(|at| cluster.hosts[*at].frozen_until < attempt.asked);
         is_lost
+            && cluster.is_quorate(by)
             && !cluster.found.excuses(NOT_RESET, other.is_unreliable)
             && !cluster.found.excuses(UNSTEADY, !was_steady)
     }

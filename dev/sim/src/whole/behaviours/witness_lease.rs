@@ -148,7 +148,10 @@ impl WitnessLease {
         let holders = cluster.witness.ledger.holders().map(|it| &it.members);
         let reports = |at: &usize| reaches_witness(cluster, *at) && cluster.mix.has_leases(*at);
         let ring = round.calm.filter(|it| Some(*it) == holders && it.iter().all(reports));
-        let running = ring.into_iter().flatten().filter(|at| cluster.responds(**at));
+        // An outdated node may have counted changes without quorum.
+        let is_source =
+            |at: &&usize| cluster.responds(**at) && self.entitlement.current().contains(at);
+        let running = ring.into_iter().flatten().filter(is_source);
         let reported = running.map(|at| version(cluster, *at)).min();
         if self.reporting.map(|it| it.0) != reported {
             self.reporting = reported.map(|it| (it, cluster.now()));

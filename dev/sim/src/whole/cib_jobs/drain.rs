@@ -19,7 +19,7 @@ use crate::stack::power::host_of;
 use crate::whole::cluster::Cluster;
 use crate::whole::commands::Setting;
 use crate::whole::coverage::Exception;
-use crate::whole::facts::{Claim, Nodes, claim, ring_of};
+use crate::whole::facts::{Claim, Nodes, claim, names, ring_of};
 use crate::whole::mix::{SERVICE, seconds};
 
 const MUST: Rule = Rule::MustAct(Behaviour::Drain);
@@ -67,7 +67,7 @@ fn obstacle(cluster: &Cluster, at: usize, node: usize, cib: &Element) -> Option<
     {
         Some(format!("while n{} is in standby", other + 1))
     } else if lacks_quorum_without(cluster, at, node) {
-        Some("although quorum needs it".into())
+        Some(format!("although quorum needs it in {}", names(&ring_of(cluster, at))))
     } else {
         let id = cluster.mix.services().find(is_bound)?;
         Some(format!("although no other node can run {id}"))

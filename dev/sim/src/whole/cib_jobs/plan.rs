@@ -24,7 +24,7 @@ const NODE_JOB: Exception =
 struct Promise {
     command: Command,
     forecast: Forecast,
-    /// The resources before the command. A new one stops if the cluster reverts the change.
+    /// The resources that ran before the command. Another one may start, and then move or fail.
     existing: Vec<String>,
     /// The services that ran before the command, and that the plan does not leave stopped.
     kept: Vec<&'static str>,
@@ -80,7 +80,8 @@ impl Plan {
         let stops =
             |id: &str| forecast.in_the_end.iter().any(|it| it.resource == id && it.to.is_empty());
         let kept = cluster.mix.services().filter(|id| runs(cluster, id) && !stops(id)).collect();
-        let existing = seen.services().map(|it| it.id.clone()).collect();
+        let existing =
+            seen.services().map(|it| it.id.clone()).filter(|id| runs(cluster, id)).collect();
         self.0 = Some(Promise { command, forecast, existing, kept });
     }
 

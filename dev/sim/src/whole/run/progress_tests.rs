@@ -5,7 +5,7 @@ use crate::stack::admin;
 use crate::stack::agents::AgentFault;
 use crate::stack::document::CLONED;
 use crate::whole::cluster::Cause;
-use crate::whole::mix::{Cloned, Fencing, SERVICE};
+use crate::whole::mix::{Cloned, Fencing, SERVICE, Votes};
 
 /// Keeps the cluster from starting a resource on a node, without a fault that the judge knows.
 fn ban_secretly(run: &mut Run<()>, id: &str, at: usize) {
@@ -91,4 +91,90 @@ fn a_minority_demotes_although_it_cannot_notify_a_remote_node() {
     run.inject(Fault::Split { side: [at, other].into(), is_one_way: false }, seconds(20));
     assert_eq!(run.judge_faults(), None);
     assert_eq!(promoted(&run), None);
+}
+
+fn alone(at: usize) -> Fault {
+    Fault::Split { side: [at].into(), is_one_way: false }
+}
+
+#[test]
+fn a_node_that_reaches_both_ends_of_a_cut_forms_a_ring_with_one_of_them() {
+    let mut run = Run::scripted(Mix { fencing: Fencing::None, ..Mix::plain(3) }, ());
+    run.inject(Fault::Pair(0, 1), seconds(60));
+    run.inject(alone(2), seconds(10));
+    assert_eq!(run.judge_faults(), None);
+    assert!(run.cluster.is_quorate(2));
+}
+
+#[test]
+fn a_dc_that_hangs_is_removed_after_the_loss_of_another_node() {
+    let mut run = Run::scripted(Mix { first_node: 4, ..Mix::plain(5) }, ());
+    let dc = run.cluster.all().find(|at| run.cluster.hosts[*at].is_dc()).unwrap();
+    assert!(dc != 4 && run.cluster.runs(4, SERVICE));
+    run.inject(Fault::Frozen(dc), seconds(400));
+    run.run_for(seconds(1));
+    run.inject(Fault::PowerCut(4), seconds(400));
+    run.run_for(seconds(110));
+    assert!((0..4).any(|at| run.cluster.runs(at, SERVICE)));
+}
+
+#[test]
+fn sbd_does_not_fence_a_node_that_was_stopped_in_maintenance_before_the_others_rebooted() {
+    let mut run = Run::scripted(Mix { fencing: Fencing::Watchdog, ..Mix::plain(3) }, ());
+    run.inject(Fault::Setting(Setting::Maintenance), seconds(120));
+    run.run_for(seconds(2));
+    run.inject(Fault::PacemakerStopped(0), seconds(300));
+    run.run_for(seconds(6));
+    run.inject(Fault::EngineStopped(0), seconds(294));
+    (1..3).for_each(|at| run.inject(Fault::PowerCut(at), seconds(1)));
+    run.run_for(seconds(250));
+    assert_eq!(run.cluster.found.violation, None);
+    assert_eq!(Vec::from_iter(run.cluster.all().filter(|at| run.cluster.runs(*at, SERVICE))), [0]);
+    assert_eq!(run.end(), None);
+}
+
+#[test]
+fn a_failed_migration_leaves_no_pending_record() {
+    let mut run = Run::scripted(Mix { migrates: true, ..Mix::plain(2) }, ());
+    run.inject(Fault::Agent(0, SERVICE, "migrate_to", AgentFault::Fails), seconds(8));
+    run.inject(Fault::Setting(Setting::Standby(0)), seconds(8));
+    run.run_for(seconds(5));
+    assert!(run.cluster.runs(1, SERVICE));
+    let mut entries = run.cluster.hosts[0].document().unwrap().descendants();
+    assert_eq!(entries.find(|it| it.get("op-status") == Some("-1")), None);
+}
+
+#[test]
+fn no_action_waits_for_a_remote_connection_on_a_stopped_node() {
+    let mut run = Run::scripted(Mix { has_remote: true, ..Mix::plain(3) }, ());
+    let holder = run.cluster.all().find(|at| run.cluster.remotes.is_held(REMOTE, *at)).unwrap();
+    run.inject(Fault::Setting(Setting::Maintenance), seconds(9));
+    run.run_for(seconds(2));
+    run.inject(Fault::PacemakerStopped(holder), seconds(60));
+    assert_eq!(run.judge_faults(), None);
+    assert_eq!(run.end(), None);
+}
+
+#[test]
+fn commands_stop_warning_once_all_nodes_have_joined_one_by_one() {
+    let mut run = Run::scripted(Mix { votes: Votes::Lms, ..Mix::plain(3) }, ());
+    (0..3).for_each(|at| run.inject(Fault::PowerCut(at), seconds(if at == 2 { 60 } else { 1 })));
+    assert_eq!(run.end(), None);
+    let controllers = run.cluster.hosts.iter().map(|it| it.controller().unwrap());
+    assert_eq!(Vec::from_iter(controllers.map(|it| it.may_have_outdated_cib())), [false; 3]);
+}
+
+#[test]
+fn a_service_starts_when_the_fenced_node_for_whose_probe_it_waits_is_lost() {
+    let mut run = Run::scripted(Mix { fencing: Fencing::Watchdog, ..Mix::plain(3) }, ());
+    run.inject(Fault::PowerCut(0), seconds(10));
+    run.inject(Fault::PacemakerStopped(0), seconds(400));
+    run.run_for(seconds(120));
+    run.inject(Fault::Refresh, Duration::ZERO);
+    run.inject(Fault::ServiceDies, Duration::ZERO);
+    run.run_for(seconds(30));
+    assert!(!run.cluster.all().any(|at| run.cluster.runs(at, SERVICE)));
+    run.inject(Fault::PowerCut(0), seconds(200));
+    run.run_for(seconds(30));
+    assert!(run.cluster.all().any(|at| run.cluster.runs(at, SERVICE)));
 }

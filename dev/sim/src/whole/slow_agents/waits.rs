@@ -31,7 +31,8 @@ const IDLE: Exception = exception("the DC is idle, so it waits for no action");
 const OWN_ACTION: Exception = exception("the service's own start or stop is slow or hangs");
 const BACKOFF: Exception = exception("ten actions have failed, each within 70 s of the last");
 const STOP_FIRST: Exception = exception("a member that is to be fenced still stops a resource");
-const DEVICE: Exception = exception("a device has failed, and not all nodes have joined since");
+const DEVICE: Exception =
+    exception("a device has failed since all nodes last joined, or sbd has stopped");
 
 /// A DC that has gained quorum waits for more nodes, also without a slow action.
 const QUORUM_DELAY: Duration = seconds(5);
@@ -118,7 +119,11 @@ impl Waits {
             };
             // A member is fenced after its stops, and the DC after the other members.
             let awaits_stop = members().count() == targets.len() && members().any(has_stop);
-            ("fencing", vec![(STOP_FIRST, awaits_stop), (DEVICE, self.has_device_failed)])
+            let is_unwatched =
+                |at: &usize| cluster.machines.get(*at).is_some_and(|it| it.has_stopped_cleanly);
+            let has_failed = self.has_device_failed
+                || cluster.mix.has_sbd() && targets.iter().flatten().any(is_unwatched);
+            ("fencing", vec![(STOP_FIRST, awaits_stop), (DEVICE, has_failed)])
         } else if plan.changes.iter().any(recovers) {
             // A new DC awaits the actions of an earlier one, but does not list them.
             let is_busy = ring.iter().flat_map(|at| cluster.hosts[*at].faulty_calls()).any(|it| {
