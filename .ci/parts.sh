@@ -125,7 +125,9 @@ simulate() { # FIRST-SEED COUNT OPTION…
 fixed_seeds() {
     simulate 0 150 && simulate 0 12 --knet && simulate 0 25 --gray &&
         simulate 0 10 --stack && simulate 0 10 --stack --fencing && simulate 0 50 --whole &&
-        simulate 0 8 --whole --slow
+        simulate 0 8 --whole --slow &&
+        # In these, one node is late in getting the witness's vote, and must not keep warning.
+        simulate 267 1 --whole && simulate 1698 1 --whole
 }
 
 # Each of these has found a fault in jobs.

@@ -110,7 +110,7 @@ fn a_promoted_instance_on_a_pending_node_prevents_another_promotion() {
 }
 
 #[test]
-fn an_unmanaged_resource_that_runs_twice_does_not_stop_what_follows_it() {
+fn a_resource_in_maintenance_that_runs_twice_does_not_stop_what_follows_it() {
     let history = |id: &str| {
         format!(
             "<lrm_resource id='{id}' class='ocf' provider='x' type='y'><lrm_rsc_op id='{id}_last_0' \
@@ -126,15 +126,15 @@ fn an_unmanaged_resource_that_runs_twice_does_not_stop_what_follows_it() {
              </node_state>"
         )
     };
-    for is_managed in [true, false] {
+    for in_maintenance in [false, true] {
         let document = format!(
             "<cib crm_feature_set='3.16.1' validate-with='pacemaker-3.9' have-quorum='1' \
              admin_epoch='0' epoch='1' num_updates='1'><configuration><crm_config>\
              <cluster_property_set id='o'><nvpair id='o1' name='stonith-enabled' value='false'/>\
              </cluster_property_set></crm_config><nodes><node id='1' uname='n1'/>\
              <node id='2' uname='n2'/></nodes><resources><primitive id='a' class='ocf' provider='x' \
-             type='y'><meta_attributes id='m'><nvpair id='m1' name='is-managed' \
-             value='{is_managed}'/></meta_attributes></primitive><primitive id='b' class='ocf' \
+             type='y'><meta_attributes id='m'><nvpair id='m1' name='maintenance' \
+             value='{in_maintenance}'/></meta_attributes></primitive><primitive id='b' class='ocf' \
              provider='x' type='y'/></resources><constraints><rsc_order id='c' first='a' then='b'/>\
              <rsc_location id='l' rsc='b' node='n1' score='100'/></constraints></configuration>\
              <status>{}{}</status></cib>",
@@ -144,6 +144,6 @@ fn an_unmanaged_resource_that_runs_twice_does_not_stop_what_follows_it() {
         let cib = Arc::new(xml::parse(&document).unwrap());
         let input = options().input.in_cluster(&cib);
         let plan = scheduler::schedule(&cib, PlanOptions { input, ..options() });
-        assert_eq!(plan.graph_element().to_text().contains("b_stop_0"), is_managed);
+        assert_eq!(plan.graph_element().to_text().contains("b_stop_0"), !in_maintenance);
     }
 }

@@ -19,6 +19,8 @@ struct Cluster {
     attributes: [String; 3],
     /// The number of a node that left unexpectedly.
     lost: Option<usize>,
+    /// The number of a member whose controller has failed.
+    failed: Option<usize>,
     /// The number of a node that shut down cleanly.
     offline: Option<usize>,
     /// The number of a member without a controller that has joined, and its `expected` state.
@@ -87,6 +89,7 @@ impl Cluster {
     fn node_state(&self, node: usize) -> String {
         let (member, controller, join, expected) = match Some(node) {
             node if node == self.lost => (false, "offline", "down", "member"),
+            node if node == self.failed => (true, "offline", "down", "member"),
             node if node == self.offline => (false, "offline", "down", "down"),
             _ => match self.pending.filter(|(it, _)| *it == node) {
                 Some((_, "down")) => (true, "offline", "down", "down"),
@@ -233,7 +236,7 @@ fn a_node_that_has_left_in_maintenance_says_why_nothing_watches_its_service() {
 fn without_fencing_a_service_that_a_lost_node_holds_needs_action() {
     let held =
         web().runs(2, "web").option("stonith-enabled", "false").option("shutdown-lock", "true");
-    let problems = Cluster { lost: Some(2), ..held }.problems();
+    let problems = Cluster { failed: Some(2), ..held }.problems();
     let own = problems.iter().find(|it| it.unavailable == ["web"]);
     assert!(own.is_some_and(Problem::needs_action), "{problems:?}");
 }

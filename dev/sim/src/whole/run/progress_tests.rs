@@ -158,7 +158,10 @@ fn no_action_waits_for_a_remote_connection_on_a_stopped_node() {
 #[test]
 fn commands_stop_warning_once_all_nodes_have_joined_one_by_one() {
     let mut run = Run::scripted(Mix { votes: Votes::Lms, ..Mix::plain(3) }, ());
-    (0..3).for_each(|at| run.inject(Fault::PowerCut(at), seconds(if at == 2 { 60 } else { 1 })));
+    // The DC keeps its quorum, so the first node that returns need not join again with the second.
+    let others = Vec::from_iter(run.cluster.all().filter(|at| !run.cluster.hosts[*at].is_dc()));
+    run.inject(Fault::PowerCut(others[0]), seconds(120));
+    run.inject(Fault::PowerCut(others[1]), seconds(60));
     assert_eq!(run.end(), None);
     let controllers = run.cluster.hosts.iter().map(|it| it.controller().unwrap());
     assert_eq!(Vec::from_iter(controllers.map(|it| it.may_have_outdated_cib())), [false; 3]);
@@ -166,8 +169,10 @@ fn commands_stop_warning_once_all_nodes_have_joined_one_by_one() {
 
 #[test]
 fn a_service_starts_when_the_fenced_node_for_whose_probe_it_waits_is_lost() {
-    let mut run = Run::scripted(Mix { fencing: Fencing::Watchdog, ..Mix::plain(3) }, ());
-    run.inject(Fault::PowerCut(0), seconds(10));
+    let mix = Mix { fencing: Fencing::Watchdog, first_node: 1, ..Mix::plain(3) };
+    let mut run = Run::scripted(mix, ());
+    // The engine is back before the watchdog's wait has ended.
+    run.inject(Fault::PowerCut(0), seconds(1));
     run.inject(Fault::PacemakerStopped(0), seconds(400));
     run.run_for(seconds(120));
     run.inject(Fault::Refresh, Duration::ZERO);
