@@ -683,6 +683,16 @@ impl Scheduler {
             && self.history_ops(rsc, node).iter().any(is_later)
     }
 
+    /// Whether the node's history has only monitors, which found the resource running. A cleanup
+    /// leaves that, and the missing `migrate_from` must not restart the resource. The plan for a file
+    /// stays as specified.
+    fn was_found_running(&self, rsc: &str, node: &str) -> bool {
+        let history = self.history_ops(rsc, node);
+        self.cluster.feature_set.is_some()
+            && history.iter().all(|op| Entry(op).task() == Task::Monitor)
+            && history.iter().any(|op| Entry(op).ended_with(Code::Ok))
+    }
+
     /// Whether the resource's history on the node has a state change after the migration.
     fn newer_after_migrate(
         &self,
@@ -730,7 +740,7 @@ impl Scheduler {
         }
         let target_newer =
             self.newer_after_migrate(&id, &target, Some(&entry.xml), from.as_deref());
-        if source_newer && target_newer {
+        if source_newer && (target_newer || self.was_found_running(&id, &target)) {
             return;
         }
         let arrival = from.as_deref().map(Entry);

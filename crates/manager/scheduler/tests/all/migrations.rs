@@ -39,7 +39,7 @@ fn node(id: u32, history: &[Operation], clock: u32) -> String {
 
 fn describe(source: &[Operation], target: &[Operation], source_clock: u32) -> String {
     let document = format!(
-        "<cib have-quorum='1'><configuration><nodes><node id='1' uname='n1'/>\
+        "<cib crm_feature_set='3.16.1' have-quorum='1'><configuration><nodes><node id='1' uname='n1'/>\
          <node id='2' uname='n2'/></nodes><resources><primitive id='vm' class='ocf' \
          provider='pacemaker' type='Dummy'><meta_attributes id='m'><nvpair id='m1' \
          name='allow-migrate' value='true'/></meta_attributes></primitive></resources>\
@@ -47,8 +47,8 @@ fn describe(source: &[Operation], target: &[Operation], source_clock: u32) -> St
         node(1, source, source_clock),
         node(2, target, 1000)
     );
-    let input = Input { now: 2000, ..Input::default() };
-    let state = scheduler::status(&Arc::new(xml::parse(&document).unwrap()), input);
+    let cib = Arc::new(xml::parse(&document).unwrap());
+    let state = scheduler::status(&cib, Input { now: 2000, ..Input::default() }.in_cluster(&cib));
     let vm = state.find_resource("vm").unwrap();
     let name = |node: &NodeIx| state.nodes[*node].name.to_string();
     let mut words = Vec::from_iter(state.active_nodes(vm).iter().map(name));
@@ -91,4 +91,14 @@ fn a_failed_migration_is_recovered_once_although_the_clock_of_its_source_is_ahea
     assert!(!runs_on_target(&[START, stayed, stop], &[PROBE, stop]));
     assert!(runs_on_target(&[START, stayed, stop], &[PROBE]));
     assert!(runs_on_target(&[START, stayed], &[PROBE, stop]));
+}
+
+#[test]
+fn a_cleanup_on_the_target_does_not_reopen_a_migration_that_has_ended() {
+    let (stop, found) = (("stop", 0, 4), ("monitor", 0, 6));
+    assert_eq!(describe(&[START, LEFT, stop], &[found], 1000), "n2");
+    assert_eq!(describe(&[START, LEFT], &[found], 1000), "n1 n2 partial:n2");
+    // This probe is from before the migration, which may have reached the target.
+    let earlier = [("monitor", 0, 0), ("stop", 0, 1)];
+    assert_eq!(describe(&[START, LEFT, stop], &earlier, 1000), "n2 partial:n2");
 }
