@@ -1,13 +1,14 @@
 //! Finds the problems of nodes and links.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use pacemaker_client::controld::DISCARDED_ATTRIBUTE;
+use scheduler::ClusterState;
 use scheduler::ids::{NodeIx, RscIx};
-use scheduler::model::NodeKind;
+use scheduler::model::{Node, NodeKind};
 
 use super::services::Service;
-use super::table::{Fencing, Finding};
+use super::table::{Fencing, Finding, names};
 use super::{Cause, Observed, Problem};
 use crate::jobs::Job;
 use crate::model::Time;
@@ -97,11 +98,33 @@ fn left_running(view: &View, node: NodeIx, services: &[Service]) -> Vec<String> 
     left.filter(|it| !it.is_fence_device(sched)).map(|it| it.id.clone()).collect()
 }
 
+/// Replaces the advice to end a maintenance if Pacemaker does not run on one of the `hosts`, where
+/// its resources are active.
+pub(super) fn unless_absent(
+    problem: Problem,
+    sched: &ClusterState,
+    hosts: impl IntoIterator<Item = NodeIx>,
+) -> Problem {
+    let is_absent =
+        |n: &&Node| n.kind == NodeKind::Cluster && (n.pending || n.unclean || !n.online);
+    let hosts = hosts.into_iter().map(|at| &sched.nodes[at]);
+    let absent = BTreeSet::from_iter(hosts.filter(is_absent).map(|n| n.name.to_string()));
+    if absent.is_empty() {
+        return problem;
+    }
+    let help = format!(
+        "First run crm cluster start on {}. If you let the cluster manage the resources now, it may \
+         fence there, or stop what depends on them.",
+        names(&Vec::from_iter(absent))
+    );
+    Problem { help, command: None, ..problem }
+}
+
 /// The problems other than lost nodes: nodes that are offline, in standby or in maintenance mode,
 /// or cannot save the CIB, links that are down, and node failures that would leave a resource stopped.
 pub(super) fn others(view: &View, observed: &Observed, services: &[Service]) -> Vec<Problem> {
     let sched = &view.sched;
-    let mut found = Vec::new();
+    let (mut found, mut absent) = (Vec::new(), Vec::new());
     let turn = Turn::of(&view.cib).unwrap_or_else(|job| {
         found.push(Finding::UnreadableJob(job));
         None
@@ -122,7 +145,8 @@ pub(super) fn others(view: &View, observed: &Observed, services: &[Service]) -> 
         // Its resources count as active after Pacemaker has stopped there.
         let is_away = n.unclean || !n.online;
         if n.maintenance && (n.pending && !n.unclean || is_away && !n.running.is_empty()) {
-            found.push(Finding::NodeMaintenance { node });
+            let host = (!n.running.is_empty()).then_some(at);
+            absent.push(unless_absent(Finding::NodeMaintenance { node }.problem(), sched, host));
         }
         if n.unclean || n.pending {
             continue;
@@ -161,7 +185,7 @@ pub(super) fn others(view: &View, observed: &Observed, services: &[Service]) -> 
         let finding = Finding::Turn { turn, is_stuck: turn.is_stuck(Time::from_s(view.now)) };
         Problem { since: Some(turn.since.s()), ..finding.problem() }
     });
-    found.iter().map(Finding::problem).chain(unsaved).chain(turn).collect()
+    found.iter().map(Finding::problem).chain(absent).chain(unsaved).chain(turn).collect()
 }
 
 /// What the engine knows about links and sick nodes.

@@ -10,6 +10,7 @@ use scheduler::model::{Role, Variant};
 use scheduler::score::INFINITY;
 use scheduler::{ClusterState, Plan, stuck};
 
+use super::nodes::unless_absent;
 use super::services::{Service, lineage};
 use super::table::{Finding, sentences};
 use super::{Cause, Problem, traced_plan_of};
@@ -226,7 +227,8 @@ fn plan_independent_problem(view: &View, service: &Service) -> Option<Problem> {
         let is_unmanaged = |rsc: &RscIx| !sched.rscs[*rsc].managed;
         let holder = lineage(sched, service.first()).take_while(is_unmanaged).last()?;
         let resource = sched.rscs[holder].xml.id()?;
-        return Some(Finding::Unmanaged { resource, maintenance }.problem());
+        let problem = Finding::Unmanaged { resource, maintenance }.problem();
+        return Some(unless_absent(problem, sched, service.active(sched)));
     }
     if let Some(problem) = repeated_failures(view, service) {
         return Some(problem);

@@ -826,3 +826,24 @@ fn a_start_that_waits_for_fencing_belongs_to_the_lost_node_once_that_needs_actio
     cluster.observed.fencing = vec![failed.clone(), failed];
     assert_eq!(cluster.lines(), ["act node_lost:n2 n2 is lost. web is unavailable."]);
 }
+
+#[test]
+fn maintenance_is_not_to_be_ended_while_pacemaker_is_stopped_next_to_a_service() {
+    let in_maintenance: [fn() -> Cluster; 3] = [
+        || web().option("maintenance-mode", "true"),
+        || web().attribute(2, "maintenance", "true"),
+        || Cluster::new(primitive("web", &meta("web", "maintenance", "true"))),
+    ];
+    for make in in_maintenance {
+        let running = || make().runs(2, "web");
+        let advice = |cluster: Cluster| {
+            let mut problems = cluster.problems().into_iter();
+            let it = problems.find(|it| it.text.contains("in maintenance mode")).unwrap();
+            (it.help.starts_with("First run crm cluster start on n2."), it.command.is_some())
+        };
+        assert_eq!(advice(running()), (false, true));
+        assert_eq!(advice(Cluster { offline: Some(3), ..running() }), (false, true));
+        assert_eq!(advice(Cluster { offline: Some(2), ..running() }), (true, false));
+        assert_eq!(advice(Cluster { pending: Some((2, "down")), ..running() }), (true, false));
+    }
+}

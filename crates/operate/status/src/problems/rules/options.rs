@@ -8,6 +8,7 @@ use super::Checker::{self, Doctor};
 use super::Setup;
 use crate::problems::Level::{Act, Watch};
 use crate::problems::Severity::{Error, Note, Warning};
+use crate::problems::nodes::unless_absent;
 use crate::problems::table::row;
 use crate::problems::{Kind, Problem, Subject};
 use crate::secrets::Secrets;
@@ -75,13 +76,18 @@ pub(super) fn quorum_ignored(setup: &Setup<'_>, checker: Checker) -> Vec<Problem
 }
 
 pub(super) fn maintenance(setup: &Setup<'_>, checker: Checker) -> Vec<Problem> {
-    let options = &setup.view.sched.options;
+    let sched = &setup.view.sched;
+    let options = &sched.options;
     let row = |text| row(Watch, Kind::Maintenance, Subject::Cluster, text);
     vec![match (options.maintenance, checker) {
         (true, Doctor) => row("maintenance-mode is on: resources are not managed").help(""),
-        (true, _) => row("The cluster is in maintenance mode and recovers nothing.")
-            .help("End maintenance mode when the work is done.")
-            .command("crm maintenance off", None),
+        (true, _) => {
+            let problem = row("The cluster is in maintenance mode and recovers nothing.")
+                .help("End maintenance mode when the work is done.")
+                .command("crm maintenance off", None);
+            let nodes = sched.node_order.iter().copied();
+            unless_absent(problem, sched, nodes.filter(|at| !sched.nodes[*at].running.is_empty()))
+        }
         _ if options.stop_all => row("stop-all-resources keeps all resources stopped.")
             .help("Set the option to false to start them.")
             .command("crm configure property stop-all-resources=false", None),
