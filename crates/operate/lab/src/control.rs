@@ -461,7 +461,17 @@ fn manage(parsed: &cli::Parsed) -> i32 {
         ["enter", host, ref command @ ..] => {
             let found = match host {
                 "client" => find_processes("lab-director").into_iter().next().map(|(pid, _)| pid),
-                _ => running_hosts().into_iter().find(|(_, name)| name == host).map(|(pid, _)| pid),
+                _ => match hosts_named(host, &running_hosts(), parent_of)[..] {
+                    [] => None,
+                    [pid] => Some(pid),
+                    _ => {
+                        eprintln!(
+                            "quorate lab: several labs have a host `{host}`; wait until the other \
+                             demo or test on this machine has ended"
+                        );
+                        return 1;
+                    }
+                },
             };
             let Some(pid) = found else {
                 eprintln!(
@@ -514,6 +524,19 @@ fn running_hosts() -> Vec<(u32, String)> {
     [find_processes("lab-init"), find_processes("lab-node")].concat()
 }
 
+/// The PIDs of the hosts with this name. A host's child has its command line until it runs a program.
+fn hosts_named(name: &str, all: &[(u32, String)], parent: fn(u32) -> Option<u32>) -> Vec<u32> {
+    let named = Vec::from_iter(all.iter().filter(|(_, it)| it == name).map(|(pid, _)| *pid));
+    let is_host = |pid: &u32| parent(*pid).is_some_and(|it| !named.contains(&it));
+    named.iter().copied().filter(is_host).collect()
+}
+
+/// `None` if the process has ended.
+fn parent_of(pid: u32) -> Option<u32> {
+    let status = fs::read_to_string(format!("/proc/{pid}/status")).ok()?;
+    status.lines().find_map(|line| line.strip_prefix("PPid:")?.trim().parse().ok())
+}
+
 /// Finds the processes that run the subcommand `word`, and returns the PID and first argument of
 /// each.
 fn find_processes(word: &str) -> Vec<(u32, String)> {
@@ -538,4 +561,18 @@ fn find_processes(word: &str) -> Vec<(u32, String)> {
     }
     found.sort();
     found
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_name_finds_the_hosts_of_all_labs_but_not_their_children() {
+        let all = [(10, "a"), (11, "a"), (20, "a"), (30, "b")].map(|(pid, it)| (pid, it.into()));
+        let parent = |pid| Some(if pid == 11 { 10 } else { 1 });
+        assert_eq!(hosts_named("a", &all, parent), [10, 20]);
+        assert_eq!(hosts_named("b", &all, parent), [30]);
+        assert_eq!(parent_of(std::process::id()), Some(std::os::unix::process::parent_id()));
+    }
 }
