@@ -163,7 +163,7 @@ fn resources(cluster: &Nodes<'_>, dc: usize, problems: &mut Vec<String>) {
     let plan = scheduler::schedule(
         &Arc::new(cib.clone()),
         PlanOptions {
-            input: Input { now, ..Input::default() },
+            input: Input { now, ..Input::default() }.in_cluster(cib),
             transition_id: 0,
             compat_2_1: true,
         },
