@@ -21,6 +21,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 const OBSERVATION_INTERVAL: Duration = Duration::from_millis(300);
 /// Half of the token timeout.
 const PAUSE: Duration = Duration::from_secs(5);
+const START_ATTEMPTS: u32 = 4;
 
 /// Prints the CIB, and fails unless the cluster is at rest. The CIB must stay the same for a second,
 /// because a fail count arrives after its result.
@@ -36,6 +37,7 @@ pub(super) struct Cluster<'a> {
     monitor_count: usize,
     /// Whether the cluster is as it was after its start, so that the next trial can use it.
     is_as_new: bool,
+    is_node_1_dc: bool,
     has_failures: bool,
     seen: (Placement, Instant),
     begun: Instant,
@@ -51,6 +53,7 @@ impl<'a> Cluster<'a> {
             members: Nodes::new(),
             monitor_count: 0,
             is_as_new: false,
+            is_node_1_dc: false,
             has_failures: false,
             seen: (Placement::new(), Instant::now()),
             begun: Instant::now(),
@@ -61,7 +64,10 @@ impl<'a> Cluster<'a> {
     /// Each trial begins with all services at home, so that no earlier harm excuses a later one.
     pub(super) fn try_out(&mut self, routine: Routine, phase: Phase) -> io::Result<()> {
         (self.outcome, self.has_failures, self.begun) = (Outcome::default(), false, Instant::now());
-        if !self.is_as_new {
+        // An election goes by processor time, so a node that joins sometimes becomes the DC.
+        let mut attempts = 0..START_ATTEMPTS;
+        while !(self.is_as_new && self.is_node_1_dc) {
+            attempts.next().ok_or_else(|| io::Error::other("node 1 never stayed the DC"))?;
             self.start()?;
         }
         let steps = steps::of(self.plan, routine, phase, |node| self.site.name(node));
@@ -204,8 +210,8 @@ impl<'a> Cluster<'a> {
         self.observe()?;
         self.observe()?;
         let home = Nodes::from([self.plan.home()]);
+        self.is_node_1_dc = cib.get("dc-uuid") == Some("1");
         self.is_as_new = self.seen.0.values().all(|nodes| *nodes == home)
-            && cib.get("dc-uuid") == Some("1")
             && self.outcome.harms.is_empty()
             && !self.has_failures;
         Ok(())
