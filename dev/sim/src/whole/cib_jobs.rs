@@ -94,6 +94,15 @@ impl CibJobs {
         Here { node, boot: self.resets.get(&at).unwrap_or(&0).to_string(), is_command_gone }
     }
 
+    /// Whether a command was lost after it had announced a reboot, and before it requested it.
+    fn is_reboot_omitted(&self, cluster: &Cluster) -> bool {
+        cluster.all().filter(|at| !self.rebooting.contains(at)).any(|at| {
+            let Some(turn) = cluster.hosts[at].document().and_then(turn_of) else { return false };
+            let Here { boot, is_command_gone, .. } = self.here(cluster, at);
+            is_command_gone && turn.stage == Stage::Rebooting { boot }
+        })
+    }
+
     fn run_terminal(&mut self, cluster: &mut Cluster, index: usize) {
         let at = self.terminals[index].watch.at;
         let here = self.here(cluster, at);
@@ -205,7 +214,7 @@ impl Driver for CibJobs {
     }
 
     fn on_round(&mut self, cluster: &mut Cluster, active: &[Planned]) {
-        self.rules.check_round(cluster, active);
+        self.rules.check_round(cluster, active, self.is_reboot_omitted(cluster));
         (0..self.terminals.len()).rev().for_each(|index| self.run_terminal(cluster, index));
         cluster.all().for_each(|at| self.run_finisher(cluster, at));
     }

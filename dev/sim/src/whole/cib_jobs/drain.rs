@@ -27,6 +27,9 @@ const MAY: Rule = Rule::MayAct(Behaviour::Drain);
 
 const DISTURBED: Exception = Exception { rule: MUST, when: "a fault lasts, or a node is away" };
 const FAILURES: Exception = Exception { rule: MUST, when: "a resource has a fail count" };
+/// To the cluster, this looks like a slow shutdown. `JobStuck` demands a report at the deadline.
+const NO_REBOOT: Exception =
+    Exception { rule: MUST, when: "`maintain` was lost just before it requested the reboot" };
 const RECENT: Exception = Exception { rule: MAY, when: "the node has been away for less than 3 s" };
 
 /// From the loss of a member to its record in the CIB.
@@ -177,7 +180,7 @@ impl Drain {
         Some(format!("counts as drained before {id} runs on another node"))
     }
 
-    pub fn check_round(&mut self, cluster: &mut Cluster, peace: Peace) {
+    pub fn check_round(&mut self, cluster: &mut Cluster, peace: Peace, is_reboot_omitted: bool) {
         cluster.found.applies(MAY, false);
         for at in cluster.all() {
             let ring = ring_of(cluster, at);
@@ -203,6 +206,7 @@ impl Drain {
             goes_on && matches!(it.holder, Holder::Hand | Holder::Command { .. })
         });
         let turn = turn.filter(|_| !cluster.found.excuses(DISTURBED, !peace.lasts));
+        let turn = turn.filter(|_| !cluster.found.excuses(NO_REBOOT, is_reboot_omitted));
         cluster.found.applies(MUST, turn.is_some());
         if let Some(turn) = turn {
             let what = format!("the turn of {} does not go on: {}", turn.node, turn.activity());

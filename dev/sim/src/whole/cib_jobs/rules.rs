@@ -212,7 +212,12 @@ impl Rules {
         }
     }
 
-    pub fn check_round(&mut self, cluster: &mut Cluster, active: &[Planned]) {
+    pub fn check_round(
+        &mut self,
+        cluster: &mut Cluster,
+        active: &[Planned],
+        is_reboot_omitted: bool,
+    ) {
         let members = 0..cluster.mix.nodes;
         let is_whole = members.clone().all(|at| {
             has_joined(cluster, at)
@@ -224,7 +229,7 @@ impl Rules {
         if !self.peace.lasts {
             self.peace = Peace { since: cluster.now(), ..Peace::default() };
         }
-        self.drain.check_round(cluster, self.peace);
+        self.drain.check_round(cluster, self.peace, is_reboot_omitted);
         self.revert.check_round(cluster, self.peace);
         self.plan.check_round(cluster, self.peace.is_calm);
         self.check_leftovers(cluster);

@@ -115,6 +115,11 @@ fn a_test_returns_the_service_without_its_command() {
 }
 
 #[test]
+fn a_turn_ends_although_its_command_never_requests_the_reboot() {
+    interrupt(pair(), JOBS[4], 4, &[]);
+}
+
+#[test]
 fn a_revert_survives_a_power_cut_after_each_step() {
     (1..=JOBS[1].1).for_each(|step| interrupt(pair(), JOBS[1], step, &[0]));
 }
