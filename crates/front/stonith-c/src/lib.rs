@@ -77,9 +77,8 @@ pub unsafe extern "C" fn stonith_api_time(
     latest(&events, FenceState::Pending).map_or(0, |_| now)
 }
 
-/// Unfencing is in the history too, but does not cut a node off.
 fn latest(events: &[FenceEvent], state: FenceState) -> Option<i64> {
-    let matching = events.iter().filter(|event| event.state == state && event.action != "on");
+    let matching = events.iter().filter(|event| event.state == state && !event.is_unfencing());
     matching.map(|event| event.completed).max()
 }
 

@@ -51,4 +51,14 @@ impl FenceEvent {
             reason: text("rc-exit-reason").or_else(|| text("exit-reason")),
         }
     }
+
+    /// Unfencing is in the history too, but does not cut a node off.
+    pub fn is_unfencing(&self) -> bool {
+        self.action == "on"
+    }
+
+    /// Whether the operation has cut its target off.
+    pub fn has_fenced(&self) -> bool {
+        self.state == FenceState::Success && !self.is_unfencing()
+    }
 }

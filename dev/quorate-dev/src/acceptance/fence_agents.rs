@@ -108,11 +108,17 @@ fn shared_disk(runner: &mut Runner) -> io::Result<()> {
     let line = "crm configure primitive disk stonith:fence_scsi params devices=/run/lab/block \
                 sg_turs_path=/bin/true pcmk_host_list='pacemaker01 pacemaker02 pacemaker03' \
                 meta provides=unfencing && crm configure property stonith-enabled=true";
+    // DLM asks whether a node was fenced since this time. The unfencing must not count.
+    let since = runner.step("the time is read", 1, "date +%s").check();
     runner.step("fence_scsi is configured", 1, line).check();
     let (keys, all) = ("ls /run/lab/disk/keys", ["pacemaker01", "pacemaker02", "pacemaker03"]);
     runner.step("  each node registers its key", 1, keys).has(&all).eventually().check();
     runner.step("  the device starts", 1, "crm_mon -1").has(&["disk*Started"]).eventually().check();
-    let since = runner.step("  the cluster settles", 1, "crm_resource --wait && date +%s").check();
+    runner.step("  the cluster settles", 1, "crm_resource --wait").check();
+    runner
+        .step("  an unfenced node does not count as fenced", 1, "stonith_admin --last pacemaker03")
+        .has(&["has never been fenced"])
+        .check();
     runner.lab.power_off(3)?;
     runner
         .step("dlm_stonith succeeds for a node that is lost", 1, &dlm_stonith(3, since.trim()))

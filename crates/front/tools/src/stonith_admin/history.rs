@@ -122,8 +122,7 @@ pub(super) fn last(
     };
     let records = records.map_err(|error| client_failure(&error))?;
     let all = records.iter().map(FenceEvent::of);
-    let successes = all.filter(|event| event.state == FenceState::Success);
-    let when = successes.map(|event| event.completed).max();
+    let when = all.filter(FenceEvent::has_fenced).map(|event| event.completed).max();
     match when {
         Some(at) => out.line(&format!("Node {target} last fenced at: {}", ctime(at))),
         None => out.line(&format!("Node {target} has never been fenced")),

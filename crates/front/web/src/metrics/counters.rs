@@ -161,7 +161,7 @@ impl Counters {
             return;
         }
         let before = std::mem::take(&mut self.history);
-        for event in events.iter().filter(|it| it.action != "on" && it.completed >= begun_s) {
+        for event in events.iter().filter(|it| !it.is_unfencing() && it.completed >= begun_s) {
             let result = match event.state {
                 FenceState::Success => "ok",
                 FenceState::Failed => "failed",

@@ -16,6 +16,12 @@ use super::wire::{self, options};
 const ENTRIES_MAX: usize = 500;
 const ENTRIES_KEPT: usize = 250;
 
+/// Pacemaker's library connects under this name when DLM asks for a node's last fencing. It takes
+/// any successful entry for a fencing, so DLM would recover while an unfenced node can still write.
+fn mistakes_unfencing(client: &str) -> bool {
+    client.starts_with("stonith-api.")
+}
+
 impl Core {
     pub(super) fn on_history_request(&mut self, to: &ReplyTo, request: &Element) {
         let callopt = wire::number(request, "st_callopt");
@@ -39,11 +45,12 @@ impl Core {
             self.share_history(None);
             return self.answer(to, request, &wire::done(), None);
         }
+        let hides_unfencing = request.get("st_clientname").is_some_and(mistakes_unfencing);
         let mut list = Element::new("st_history");
         for op in self.operations.values().filter(|op| !op.is_shadow()) {
             let wanted =
                 target.as_ref().is_none_or(|target| target.eq_ignore_ascii_case(&op.target));
-            if wanted {
+            if wanted && !(hides_unfencing && op.action == "on") {
                 list.push(op.history_entry(false));
             }
         }

@@ -77,7 +77,7 @@ pub(super) fn lost(
 /// The failed attempts to fence a node since it was last fenced, oldest first.
 fn failures_since_success<'a>(history: &'a [FenceEvent], node: &str) -> Vec<&'a FenceEvent> {
     let time = |event: &FenceEvent| (event.completed, event.nanoseconds);
-    let attempts = history.iter().filter(|event| event.target == node && event.action != "on");
+    let attempts = history.iter().filter(|event| event.target == node && !event.is_unfencing());
     let success = attempts.clone().filter(|e| e.state == FenceState::Success).map(time).max();
     let mut failures: Vec<&FenceEvent> = attempts
         .filter(|event| event.state == FenceState::Failed && Some(time(event)) > success)

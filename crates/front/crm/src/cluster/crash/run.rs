@@ -10,7 +10,6 @@ use base::paths::CRASH_TEST;
 use cib::settings::{self, Values};
 use jiff::Zoned;
 use programs::{Program, wait};
-use status::FenceState;
 use status::clock::now;
 
 use super::firewall::Firewall;
@@ -225,8 +224,7 @@ fn poll(
 
 /// A node that was fenced successfully at or after the Unix time `since`.
 fn fenced_since(events: Vec<status::FenceEvent>, since: i64) -> Option<String> {
-    let is_new =
-        |event: &status::FenceEvent| event.state == FenceState::Success && event.completed >= since;
+    let is_new = |event: &status::FenceEvent| event.has_fenced() && event.completed >= since;
     events.into_iter().rev().find(is_new).map(|event| event.target)
 }
 

@@ -36,6 +36,17 @@ fn a_fencer_that_starts_after_the_loss_has_the_id_from_the_cib() {
 }
 
 #[test]
+fn the_history_omits_unfencing_only_for_the_library_of_dlm() {
+    let mut net = Net::new(2);
+    net.device(&["n1"], "power", "fence_x", "pcmk_host_list='n2'");
+    net.fence(("n1", 1), 5, "off", "n2");
+    net.fence(("n1", 1), 6, "on", "n2");
+    assert_eq!(net.history_by("n1", HISTORY_OF_2).len(), 2);
+    net.connect("n1", 1, "stonith-api");
+    assert_eq!(net.history_by("n1", HISTORY_OF_2), ["off n2 2 n1 controller.101"]);
+}
+
+#[test]
 fn an_unknown_id_reaches_no_device() {
     let mut net = Net::new(2);
     net.device(&["n1"], "power", "fence_x", "pcmk_host_check='none'");

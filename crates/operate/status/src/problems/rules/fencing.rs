@@ -119,7 +119,7 @@ fn not_fenceable(setup: &Setup<'_>, node: &NodeCoverage, checker: Checker) -> Pr
     // The fencer also uses a device that has failed. A manual confirmation has no node as delegate.
     let has_worked_since = setup.history.iter().any(|it| {
         (&it.target, it.state) == (name, FenceState::Success)
-            && it.action != "on"
+            && !it.is_unfencing()
             && it.delegate.as_ref().is_some_and(|by| by != name && sched.node_by_name(by).is_some())
             && failed_at.is_some_and(|at| it.completed > at)
     });
