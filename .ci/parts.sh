@@ -127,7 +127,9 @@ fixed_seeds() {
         simulate 0 10 --stack && simulate 0 10 --stack --fencing && simulate 0 50 --whole &&
         simulate 0 8 --whole --slow &&
         # In these, one node is late in getting the witness's vote, and must not keep warning.
-        simulate 267 1 --whole && simulate 1698 1 --whole
+        simulate 267 1 --whole && simulate 1698 1 --whole &&
+        # One of two nodes pauses twice, and must not fence the other.
+        simulate 20270621 1 --whole
 }
 
 # Each of these has found a fault in jobs.

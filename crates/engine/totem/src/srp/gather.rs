@@ -3,6 +3,7 @@
 //! Source: `spec/totem.md` §5.2 to §5.4, §5.8, §5.9.
 
 use super::exclusion::{LEAVE_COPIES, Standing};
+use super::gathering::join_interval_max;
 use super::{Event, GatherReason, Output, Srp, State, Timer};
 use crate::wire::{self, Header, Join, Kind, McastHeader, Message};
 use crate::{Bytes, RingId};
@@ -293,6 +294,27 @@ impl Srp {
             self.flush_until = now + FLUSH_AFTER_PAUSE;
             self.pause_stamp = now;
         }
+    }
+
+    /// A node that has just paused could not hear its only partner. Before it lists that one as
+    /// failed, it waits for two of its join messages. It waits only once, because a node that is cut
+    /// off must lose quorum in time. Returns whether the timer was set again.
+    pub(super) fn defer_after_pause(&mut self, now: Time, timer: Timer) -> bool {
+        // In a larger ring, the node loses against the others if it is alone. By waiting, it could
+        // meet a second paused node, and the two could win a tie.
+        if self.memb.len() != 2 {
+            return false;
+        }
+        self.check_pause(now);
+        let heard_by = self.flush_until + join_interval_max(&self.config) * 2;
+        if self.flush_until == Time::ZERO || now >= heard_by {
+            return false;
+        }
+        let until = *self.gathering.listens_until.get_or_insert(heard_by);
+        if now < until {
+            self.timers.set(timer, until);
+        }
+        now < until
     }
 
     pub(super) fn send_merge_detect(&mut self) {

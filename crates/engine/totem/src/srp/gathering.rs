@@ -17,6 +17,10 @@ const JOIN_INTERVAL_DIVISOR: u32 = 8;
 /// The largest accepted jump of the ring sequence number: a billion rings.
 const RING_SEQ_JUMP_MAX: u64 = 1 << 32;
 
+pub(super) fn join_interval_max(config: &Config) -> Duration {
+    (config.consensus / JOIN_INTERVAL_DIVISOR).max(config.join)
+}
+
 fn add(list: &mut Vec<NodeId>, node: NodeId) {
     if !list.contains(&node) && list.len() < MAX_PROCESSORS {
         list.push(node);
@@ -52,6 +56,8 @@ pub(super) struct Gathering {
     foreign_failed: BTreeMap<NodeId, Vec<NodeId>>,
     /// The consensus timeout begins at this time at the earliest.
     pub(super) consensus_from: Time,
+    /// The end of the one wait after a pause that each change of the membership allows.
+    pub(super) listens_until: Option<Time>,
     pub(super) highest_ring_seq: u64,
 }
 
@@ -69,6 +75,7 @@ impl Gathering {
             in_other_ring: BTreeSet::new(),
             foreign_failed: BTreeMap::new(),
             consensus_from: Time::ZERO,
+            listens_until: None,
             highest_ring_seq: ring_seq,
         }
     }
@@ -87,6 +94,7 @@ impl Gathering {
         self.in_other_ring.clear();
         self.foreign_failed.clear();
         self.consensus_from = Time::ZERO;
+        self.listens_until = None;
     }
 
     pub(super) fn processors(&self) -> &[NodeId] {
@@ -107,8 +115,7 @@ impl Gathering {
     }
 
     pub(super) fn next_join_interval(&mut self, config: &Config) -> Duration {
-        let longest = config.consensus / JOIN_INTERVAL_DIVISOR;
-        self.join_interval = (self.join_interval * 2).min(longest).max(config.join);
+        self.join_interval = (self.join_interval * 2).clamp(config.join, join_interval_max(config));
         self.join_interval
     }
 

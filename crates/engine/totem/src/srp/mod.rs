@@ -312,6 +312,11 @@ impl Srp {
     }
 
     fn on_timer(&mut self, now: Time, timer: Timer) {
+        let fails_nodes =
+            self.state == State::Gather && matches!(timer, Timer::Consensus | Timer::TokenLoss);
+        if fails_nodes && self.defer_after_pause(now, timer) {
+            return;
+        }
         match timer {
             Timer::TokenLoss | Timer::Heartbeat => self.on_token_loss(now),
             Timer::TokenWarning => {

@@ -8,6 +8,7 @@ use std::time::Duration;
 mod delays;
 mod early;
 mod forged;
+mod pauses;
 
 /// Several nodes on a lossless network with a virtual clock.
 struct TestRing {
