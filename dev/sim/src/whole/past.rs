@@ -26,7 +26,8 @@ pub(super) struct Slowness {
 pub(super) struct Past {
     /// The nodes that an administrator has stopped, and that have not joined again.
     pub stopped: Nodes,
-    /// Those of them on which the stop has left resources running.
+    /// Those of them on which the stop has left resources running. Without a monitor, the cluster
+    /// cannot know that one of these has crashed.
     pub left_active: Nodes,
     /// Those of them whose stop no other fencer could hear of.
     pub unheard: Nodes,
@@ -96,8 +97,9 @@ impl Past {
         self.stopped.retain(|at| *at < cluster.mix.nodes);
         self.left_active.retain(|at| self.stopped.contains(at));
         for at in cluster.all() {
+            let running = &cluster.hosts[at].running;
             let is_left = cluster.machines[at].has_stopped_cleanly
-                && !cluster.hosts[at].running.resources().is_empty();
+                && !(running.resources().is_empty() && running.crashed().is_empty());
             if is_left && self.left_active.insert(at) {
                 let is_heard = ring_of(cluster, at).iter().any(|it| cluster.responds(*it));
                 self.unheard.extend((!is_heard).then_some(at));

@@ -360,7 +360,8 @@ impl<D: Driver> Run<D> {
             let jobs = self.driver.finish(cluster);
             // A job must end its own standby.
             let cibs = cluster.hosts.iter().filter_map(|it| it.document());
-            let turns = Vec::from_iter(cibs.filter_map(|it| host_of(&Turn::of(it).ok()??.node)));
+            let turns = cibs.filter_map(|it| Turn::of(it).ok()?).filter(|it| !it.keeps_standby);
+            let turns = Vec::from_iter(turns.filter_map(|it| host_of(&it.node)));
             let is_own = |it: &Setting| match it {
                 Setting::Turn => !jobs.is_empty(),
                 Setting::Standby(at) => !jobs.is_empty() && turns.contains(at),

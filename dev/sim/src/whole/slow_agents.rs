@@ -113,6 +113,8 @@ pub(super) struct SlowAgents {
     joined: Nodes,
     /// The targets of an administrator's requests, until the cluster is calm.
     to_fence: Nodes,
+    /// When each fencer last had nothing to do.
+    fencer_idle_at: BTreeMap<usize, Time>,
     waits: Waits,
 }
 
@@ -205,6 +207,8 @@ impl Driver for SlowAgents {
         self.forget_unordered(cluster);
         let Facts { mut rings, partitions, .. } = Facts::read(cluster);
         self.follow_members(cluster, &rings);
+        let idle = cluster.all().filter(|at| !cluster.hosts[*at].is_fencing());
+        self.fencer_idle_at.extend(idle.map(|at| (at, cluster.now())));
         self.waits.follow(cluster, active, &rings);
         rings.retain(|it| partitions.contains(it));
         cluster.found.applies(Rule::RecoveryWaits, false);
@@ -350,12 +354,13 @@ impl SlowAgents {
         }
     }
 
-    /// A member is fenced only after its stops.
+    /// A member is fenced only after its stops. The fencing of a lost node goes on if it returns.
     fn check_fencing(&self, cluster: &mut Cluster, by: usize, target: usize) {
+        let began = self.fencer_idle_at.get(&by).copied().unwrap_or(Time::ZERO);
         let is_cut_short = |it: &&Action| {
             (it.at, it.task) == (target, Task::Stop)
                 && it.end > cluster.now()
-                && self.are_together(cluster, by, target, it.requested)
+                && self.are_together(cluster, by, target, it.requested.min(began))
         };
         if let Some(stop) = self.running.iter().find(is_cut_short)
             && !cluster.found.excuses(REQUESTED, self.to_fence.contains(&target))

@@ -176,8 +176,15 @@ fn untruth(
     }
     let is_planned =
         own.causes.is_empty() && matches!(own.kind, Kind::ResourceStopped | Kind::NotPromoted);
-    // The problem of the service that it needs may include it.
-    let follows = |it: &Obstacle| matches!(*it, Obstacle::Needs(id) if lists(own, id) || is_planned && problems.iter().any(|it| lists(it, id)));
+    // The problem of the service that it needs may include it, or have the same cause.
+    let shares_cause =
+        |other: &Problem| is_planned || !own.causes.is_empty() && other.causes == own.causes;
+    let follows = |it: &Obstacle| match *it {
+        Obstacle::Needs(id) => {
+            lists(own, id) || problems.iter().any(|it| lists(it, id) && shares_cause(it))
+        }
+        _ => false,
+    };
     // The CIB shows what the DC would do, and another problem says why it does not.
     let waits = is_planned && problems.iter().filter(is_true).any(is_hang);
     let fails = |it: &Obstacle| matches!(it, Obstacle::Failed(_) | Obstacle::InvalidParameter);

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use agents::watch::Change;
 use base::Time;
+use pacemaker::pacemakerd::Daemon as Child;
 use xml::Element;
 
 use super::Round;
@@ -92,7 +93,8 @@ fn is_barred(cluster: &Cluster, at: usize, id: &str) -> bool {
 }
 
 fn works(cluster: &Cluster, at: usize) -> bool {
-    cluster.responds(at) && cluster.hosts[at].controller().is_some()
+    let host = &cluster.hosts[at];
+    cluster.responds(at) && host.controller().is_some() && !host.hangs(Child::Execd)
 }
 
 fn is_within(time: Option<&Time>, span: Duration, now: Time) -> bool {

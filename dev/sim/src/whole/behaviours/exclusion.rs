@@ -38,6 +38,8 @@ const NOT_ADMITTED: Exception =
     Exception { rule: MAY, when: "a needed node is not admitted while only some members reach it" };
 const OTHER_FAULT: Exception =
     Exception { rule: MUST, when: "another fault or a job meets the outages of a sick node" };
+const LOSS_MEASURED: Exception =
+    Exception { rule: MUST, when: "a path is not yet clean for 30 s after it has lost packets" };
 const OLDER: Exception = Exception { rule: MUST, when: "a sick node has an older one next to it" };
 const MAY_BE_NEEDED: Exception = Exception {
     rule: MUST,
@@ -129,7 +131,9 @@ impl Exclusion {
                 && has_left(cluster, *node);
             if !cluster.found.applies(MUST, is_clean) {
                 taken.clean_since = now;
-            } else if now.since(taken.clean_since) > limit {
+            } else if now.since(taken.clean_since) > limit
+                && !cluster.found.excuses(LOSS_MEASURED, self.outages.was_loss_measured(limit))
+            {
                 let what = format!("n{} does not return within {} s", node + 1, limit.as_secs());
                 cluster.found.report(MUST, what);
             }

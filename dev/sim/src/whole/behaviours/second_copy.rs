@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use agents::Call;
 use base::Time;
 
 use super::Round;
@@ -69,8 +70,13 @@ pub(super) struct SecondCopy {
 /// Only a calm ring is sure to have the state of the service in its CIB.
 fn bar(cluster: &Cluster, at: usize, is_calm: bool) -> Option<Bar> {
     let cib = cluster.hosts[at].document().filter(|_| cluster.responds(at))?;
+    // A copy that stayed during the cluster's start would make the service run twice.
+    let is_start = |call: &Call| call.resource == SERVICE && call.action == "start";
     let holds = |it: &usize| {
-        cluster.runs(*it, SERVICE) || cluster.hosts[*it].running.crashed().contains(SERVICE)
+        let host = &cluster.hosts[*it];
+        cluster.runs(*it, SERVICE)
+            || host.running.crashed().contains(SERVICE)
+            || host.faulty_calls().any(is_start)
     };
     let holders = Vec::from_iter(cluster.all().filter(holds));
     let is_frozen = |it: &usize| is_unmanaged(cib, SERVICE, *it);

@@ -82,7 +82,12 @@ impl Drain {
     pub fn on_wait(&self, cluster: &mut Cluster, at: usize, node: usize, peace: Peace) {
         let Some(cib) = cluster.hosts[at].document() else { return };
         let has_failures = has_failures(cib);
+        // A change of a removed node's attributes puts it into the CIB again.
+        let listed = cib.at(&["configuration", "nodes"]).into_iter().flat_map(Element::children);
+        let mut listed = listed.filter_map(|it| host_of(it.get("uname")?));
+        let is_removed = |it: usize| it >= cluster.mix.nodes && cluster.all().contains(&it);
         let is_free = peace.is_calm
+            && !listed.any(is_removed)
             && node < cluster.mix.nodes
             && !has_any(cib)
             && obstacle(cluster, at, node, cib).is_none()

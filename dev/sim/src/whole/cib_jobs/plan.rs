@@ -12,7 +12,7 @@ use crate::rule::Rule;
 use crate::stack::steps::{Step, Task};
 use crate::whole::cluster::{Cause, Cluster, Event};
 use crate::whole::coverage::Exception;
-use crate::whole::mix::SERVICE;
+use crate::whole::mix::{FOLLOWER, Follows, Mix, SERVICE};
 
 const NOT_CALM: Exception = Exception {
     rule: Rule::PlanUntrue,
@@ -45,9 +45,11 @@ impl Promise {
             .report(Rule::PlanUntrue, format!("{what}, but {command:?} planned {steps:?}"));
     }
 
-    /// `service test` has no list of steps. It says that it runs the service on each node.
-    fn may_stop(&self, id: &str, node: &str) -> bool {
-        matches!(self.command, Command::TestService) && id == SERVICE
+    /// `service test` has no list of steps. It says that it runs the service on each node, and
+    /// which other services move with it.
+    fn may_stop(&self, mix: &Mix, id: &str, node: &str) -> bool {
+        let is_moved = id == SERVICE || id == FOLLOWER && mix.follows == Some(Follows::Service);
+        matches!(self.command, Command::TestService) && is_moved
             || !self.existing.iter().any(|it| it == id)
             || self.forecast.steps.contains(&format!("stop {id} on {node}"))
     }
@@ -90,7 +92,7 @@ impl Plan {
         let name = &cluster.hosts[at].name;
         let what = match event {
             Event::Executor(id, Step::Requested(Task::Stop))
-                if cluster.runs(at, id) && !promise.may_stop(id, name) =>
+                if cluster.runs(at, id) && !promise.may_stop(&cluster.mix, id, name) =>
             {
                 format!("{name} stops {id}")
             }

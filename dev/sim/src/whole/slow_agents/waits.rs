@@ -104,8 +104,9 @@ impl Waits {
         let now = cluster.now();
         let dc = ring.iter().map(|at| &cluster.hosts[*at]).find(|it| it.is_dc())?;
         let (state, transition) = dc.controller().map(|it| (it.state(), it.transition()))?;
-        let input = Input { now: dc.clock.at(now).unix_seconds, ..Input::default() };
         let cib = Arc::new(dc.document()?.clone());
+        let input =
+            Input { now: dc.clock.at(now).unix_seconds, ..Input::default() }.in_cluster(&cib);
         let plan = scheduler::schedule(&cib, PlanOptions { input, ..PlanOptions::default() });
         let targets = Vec::from_iter(plan.changes.iter().filter_map(|it| match it {
             Item::Node { task, node, .. } if task.starts_with("Fence") => Some(host_of(node)),

@@ -28,6 +28,8 @@ pub(super) struct Outages {
     all: BTreeMap<usize, Vec<Outage>>,
     /// When each node was last in the reach of only some others, or lost packets.
     partly_reached: BTreeMap<usize, Time>,
+    /// When a node last lost packets.
+    lossy_at: Option<Time>,
     now: Time,
     token: Duration,
     /// The faults that surely have made the ring lose its token.
@@ -78,6 +80,9 @@ impl Outages {
         let now = cluster.now();
         (self.now, self.token) = (now, millis(cluster.timeouts.token));
         self.stalls.retain(|it| now.since(it.from) < NAMING_TIME);
+        if cluster.world.network.sick.is_some() {
+            self.lossy_at = Some(now);
+        }
         for at in cluster.all() {
             let network = &cluster.world.network;
             let is_cut = |it: &usize| network.blocked[at][*it] || network.blocked[*it][at];
@@ -112,6 +117,11 @@ impl Outages {
         self.partly_reached
             .get(&node)
             .is_some_and(|at| self.now.since(*at) < membership_time(cluster))
+    }
+
+    /// Whether the members may still have measured a past loss of packets this long ago.
+    pub fn was_loss_measured(&self, ago: Duration) -> bool {
+        self.lossy_at.is_some_and(|at| self.now.since(at) < ago + NAMING_TIME)
     }
 
     pub fn is_any_lasting(&self) -> bool {
