@@ -129,7 +129,9 @@ fixed_seeds() {
         # In these, one node is late in getting the witness's vote, and must not keep warning.
         simulate 267 1 --whole && simulate 1698 1 --whole &&
         # One of two nodes pauses twice, and must not fence the other.
-        simulate 20270621 1 --whole
+        simulate 20270621 1 --whole &&
+        # A node that is gone must not be excluded for the pauses of another one.
+        simulate 84 1 --witness
 }
 
 # Each of these has found a fault in jobs.

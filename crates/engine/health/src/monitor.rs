@@ -6,7 +6,7 @@ use std::time::Duration;
 use base::{NodeId, Time};
 use knet::quality::WINDOW;
 use knet::{Evidence, Knet};
-use totem::{Admission, ConfigKind, Guarantee, Srp, Standing, Suspicion};
+use totem::{Admission, Config, ConfigKind, Guarantee, Srp, Standing, Suspicion};
 
 use crate::action::{Action, Facts};
 use crate::drain::Answer;
@@ -168,7 +168,7 @@ impl Monitor {
         }
         self.pauses.retain(|at| now.since(*at) < WINDOW);
         let paths = Paths::read(now, links, pause_min);
-        self.note_causes(now, me, &paths, config.token);
+        self.note_causes(now, me, &paths, &config);
         if self.reports.contains_key(&me) {
             self.settled_at.get_or_insert(now + SETTLE_TIME);
         }
@@ -228,11 +228,19 @@ impl Monitor {
         self.next_check = now + interval;
     }
 
-    fn note_causes(&mut self, now: Time, me: u32, paths: &Paths, token: Duration) {
-        let time = (token / 3).max(CAUSE_TIME_MIN);
+    fn note_causes(&mut self, now: Time, me: u32, paths: &Paths, config: &Config) {
+        let time = (config.token / 3).max(CAUSE_TIME_MIN);
         let has_paused = self.pauses.back().is_some_and(|at| now.since(*at) < time);
         self.stalls.update(now, || {
             let mut causes = paths.causes(now, me, &self.members, time);
+            // After the detection time, no ring waits for a silent node, unless others reach it.
+            let detection = config.token + config.consensus;
+            let cuts = || self.verdicts.iter().filter(|it| it.symptom == Symptom::Cut);
+            causes.retain(|node| {
+                self.members.contains(node)
+                    || paths.silent_for(*node) < detection
+                    || cuts().any(|it| it.place.node == *node)
+            });
             causes.extend(has_paused.then_some(me));
             causes
         });
@@ -453,8 +461,23 @@ mod tests {
             let mut monitor = Monitor { pauses: [paused].into(), ..Monitor::default() };
             monitor.stalls.begin();
             monitor.stalls.end(formed, Vec::new());
-            monitor.note_causes(formed, 1, &Paths::default(), Duration::from_secs(token));
+            monitor.note_causes(formed, 1, &Paths::default(), &Config::with_token(token * 1000));
             assert_eq!(monitor.stalls.count(1), count);
+        }
+    }
+
+    #[test]
+    fn a_node_that_has_long_been_gone_causes_no_stall() {
+        let now = Time::from_millis(60_000);
+        for (members, silent_s, count) in [(3, 10, 1), (2, 2, 1), (2, 3, 0)] {
+            let silent =
+                Evidence { silent_for: Duration::from_secs(silent_s), ..Evidence::default() };
+            let paths = Paths { links: [(3, vec![(0, silent)])].into(), ..Paths::default() };
+            let mut monitor = Monitor { members: (1..=members).collect(), ..Monitor::default() };
+            monitor.stalls.begin();
+            monitor.stalls.end(now, Vec::new());
+            monitor.note_causes(now, 1, &paths, &Config::with_token(1000));
+            assert_eq!(monitor.stalls.count(3), count, "{members} members, {silent_s} s");
         }
     }
 
