@@ -17,6 +17,8 @@ pub(crate) struct Counters {
     pub executor_call: u32,
     pub transition: u32,
     pub cib_call: u32,
+    pub join: u32,
+    pub election: u32,
 }
 
 impl Counters {
@@ -36,6 +38,8 @@ impl Counters {
             executor_call: below(&half, 40) as u32,
             transition: below(&half, 12) as u32,
             cib_call: below(&both, 100) as u32,
+            join: below(&half, 4) as u32,
+            election: below(&half, 4) as u32,
         }
     }
 }

@@ -41,6 +41,7 @@ impl Host {
 
     pub(crate) fn start_attrd(&mut self, env: &mut Env<'_>, group: Group, pid: u32) {
         let mut core = Attrd::new(&self.name, id_of(self.at));
+        self.counters.inspect(|it| core.set_election_round(it.election));
         let cib = self.connect_cib(env, ATTRD, "attrd", &KINDS);
         core.handle_input(env.clocks(), Input::Peers(group.peers()));
         core.handle_input(env.clocks(), Input::Started);

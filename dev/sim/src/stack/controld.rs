@@ -96,9 +96,11 @@ impl Host {
             pid,
             respawned: self.supervision == Supervision::Pacemakerd { has_respawned: true },
         };
+        let mut core = Controller::new(group, setup);
+        self.counters.inspect(|it| core.set_rounds(it.election, it.join));
         if let Some(daemons) = &mut self.daemons {
             daemons.controld = Some(ControldSide {
-                core: Controller::new(group, setup),
+                core,
                 pid,
                 cib: None,
                 cib_calls: BTreeMap::new(),

@@ -171,6 +171,11 @@ impl Attrd {
         }
     }
 
+    /// Only tests call this, to reach the wrap.
+    pub fn set_election_round(&mut self, round: u32) {
+        self.election.set_round(round);
+    }
+
     /// Works without a CIB manager (`-s`).
     pub fn set_stand_alone(&mut self) {
         self.stand_alone = true;

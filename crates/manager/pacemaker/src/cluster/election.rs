@@ -82,6 +82,11 @@ fn lower(name: &str) -> String {
     name.to_ascii_lowercase()
 }
 
+/// The number of the next election or join. Upstream's daemons read it as a C `int`.
+pub fn next_round(round: u32) -> u32 {
+    round % 0x7fff_ffff + 1
+}
+
 impl Election {
     /// `period` is how long a round waits for responses.
     pub fn new(own_name: &str, own_uuid: &str, period: Duration) -> Election {
@@ -104,6 +109,11 @@ impl Election {
 
     pub fn phase(&self) -> Phase {
         self.phase
+    }
+
+    /// Only tests call this, to reach the wrap.
+    pub fn set_round(&mut self, round: u32) {
+        self.round = round;
     }
 
     /// Changes how long rounds wait.
@@ -161,7 +171,7 @@ impl Election {
         self.reset();
         self.phase = Phase::InProgress;
         self.voted_as = self.feature_set;
-        self.round += 1;
+        self.round = next_round(self.round);
         self.is_vote_delivered = false;
         self.deadline = Some(deadline);
         let mut vote = self.envelope("vote", None, epoch);
@@ -325,6 +335,11 @@ mod tests {
 
     fn ms(at: u64) -> Time {
         Time::from_millis(at)
+    }
+
+    #[test]
+    fn rounds_stay_positive_as_a_c_int() {
+        assert_eq!([0, 0x7fff_fffe, 0x7fff_ffff].map(next_round), [1, 0x7fff_ffff, 1]);
     }
 
     /// Nodes that receive all broadcasts in the same order, as with CPG.

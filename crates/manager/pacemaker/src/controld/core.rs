@@ -154,6 +154,12 @@ impl Controller {
         }
     }
 
+    /// Only tests call this, to reach the wraps.
+    pub fn set_rounds(&mut self, election: u32, join: u32) {
+        self.election.set_round(election);
+        self.join.set_round(join);
+    }
+
     pub fn state(&self) -> State {
         self.fsm.state()
     }

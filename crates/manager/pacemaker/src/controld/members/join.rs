@@ -80,6 +80,10 @@ impl Join {
         JoinHandler { join: self, nodes, operations, engine, cx }
     }
 
+    pub fn set_round(&mut self, id: u32) {
+        self.id = id;
+    }
+
     pub fn have_cib(&self) -> bool {
         self.have_cib
     }
@@ -172,7 +176,7 @@ impl JoinHandler<'_> {
 
     /// Starts a new round and sends an offer to every active node.
     pub fn offer_all(&mut self) {
-        self.join.id += 1;
+        self.join.id = crate::cluster::election::next_round(self.join.id);
         self.nodes.round_started();
         self.join.candidates = CibCandidates::default();
         self.join.have_cib = false;
