@@ -129,12 +129,14 @@ impl Search<'_> {
     }
 
     /// Without fencing, the history of a lost node counts only because of `shutdown-lock`.
-    fn unclean(&self, node: String) -> Cause {
+    fn unclean(&self, node: String, is_active_there: bool) -> Cause {
         let options = &self.plan.cluster.options;
-        if !options.fencing && options.shutdown_lock {
+        if options.fencing {
+            Cause::Fencing(node)
+        } else if options.shutdown_lock && is_active_there {
             Cause::Lock(node)
         } else {
-            Cause::Fencing(node)
+            Cause::Offline(node)
         }
     }
 
@@ -172,7 +174,7 @@ impl Search<'_> {
                 (Some(it), _, "stop" | "demote") if it.pending => {
                     found.push(Cause::Stop(it.name.to_string()))
                 }
-                (Some(it), ..) if it.unclean => found.push(self.unclean(it.name.to_string())),
+                (Some(it), ..) if it.unclean => found.push(self.unclean(it.name.to_string(), true)),
                 (_, Some(rsc), task) if brings_up(task) || !plan.cluster.rscs[rsc].managed => {
                     found.push(self.other(rsc))
                 }
@@ -218,8 +220,9 @@ impl Search<'_> {
             }
         }
         let n = &cluster.nodes[node];
+        let is_active = self.instances.iter().any(|it| cluster.rscs[*it].active.contains(&node));
         found.extend(n.unusable().map(|why| match why {
-            Unusable::Unclean => self.unclean(name),
+            Unusable::Unclean => self.unclean(name, is_active),
             Unusable::Maintenance => Cause::Maintenance(name),
             Unusable::FailStandby => Cause::Failure(name),
             // A member without Pacemaker counts as in standby.

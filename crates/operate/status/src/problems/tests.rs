@@ -828,6 +828,16 @@ fn a_start_that_waits_for_fencing_belongs_to_the_lost_node_once_that_needs_actio
 }
 
 #[test]
+fn without_fencing_a_lost_node_is_only_offline() {
+    for lock in ["false", "true"] {
+        let cluster = web().option("stonith-enabled", "false").option("shutdown-lock", lock);
+        let cluster = Cluster { failed: Some(3), ..standby(standby(cluster, 1), 2) };
+        let (causes, said) = obstacle(&cluster, "web");
+        assert_eq!(causes.last(), Some(&Cause::Offline("n3".into())), "{said}");
+    }
+}
+
+#[test]
 fn maintenance_is_not_to_be_ended_while_pacemaker_is_stopped_next_to_a_service() {
     let in_maintenance: [fn() -> Cluster; 3] = [
         || web().option("maintenance-mode", "true"),
