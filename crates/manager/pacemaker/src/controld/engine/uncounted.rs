@@ -44,6 +44,20 @@ fn prolong(cib: &mut Element, node: &str, op: &Element, end: i64) {
     });
 }
 
+/// Sets the time of a resource's counted failures on a node, as the next count will.
+fn renew_counts(cib: &mut Element, node: &str, rsc: &str, now: i64) {
+    let state = cib.child_mut("status").and_then(|it| it.child_with_id_mut("node_state", node));
+    let Some(attributes) = state.and_then(|it| it.child_mut("transient_attributes")) else {
+        return;
+    };
+    let prefix = format!("last-failure-{rsc}#");
+    attributes.for_each_mut(&mut |pair| {
+        if pair.get("name").is_some_and(|name| name.starts_with(&prefix)) {
+            pair.set("value", now.to_string());
+        }
+    });
+}
+
 impl UncountedFailures {
     /// Adds the new failures in a patch that the transition engine does not process.
     pub(super) fn note_failures(&mut self, diff: &Element) {
@@ -103,8 +117,13 @@ impl UncountedFailures {
 
     /// In the scheduler's input, lets the late failures end when they were processed, and the missed
     /// stops `now`. After a long election these would otherwise expire before they are counted, and
-    /// their resources would count as running.
+    /// their resources would count as running. Nor may an earlier failure expire, because clearing it
+    /// also deletes the record of a missed one.
     pub(super) fn keep_unexpired(&self, cib: &mut Element, now: Now) {
+        for (node, operation) in self.missed.keys() {
+            let rsc = operation.rsplit_once('#').map_or(&**operation, |it| it.0);
+            renew_counts(cib, node, rsc, now.unix_seconds);
+        }
         for ((node, _), (op, at)) in &self.late {
             let age = now.mono.since(*at).as_secs();
             prolong(cib, node, op, now.unix_seconds.saturating_sub_unsigned(age));
@@ -124,6 +143,26 @@ impl UncountedFailures {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_earlier_failure_does_not_expire_before_a_missed_one_is_counted() {
+        let pairs = ["last-failure-a#start_0", "last-failure-ab#start_0", "fail-count-a#start_0"]
+            .map(|name| format!("<nvpair name='{name}' value='1'/>"))
+            .concat();
+        let mut cib = xml::parse(&format!(
+            "<cib><status><node_state id='2'><transient_attributes>{pairs}</transient_attributes>\
+             </node_state></status></cib>"
+        ))
+        .unwrap();
+        let key = ("2".to_owned(), "a#monitor_10000".to_owned());
+        let missed = [(key, Element::new("lrm_rsc_op"))].into();
+        UncountedFailures { missed, ..UncountedFailures::default() }
+            .keep_unexpired(&mut cib, Now { mono: Time::ZERO, unix_seconds: 190 });
+        assert_eq!(
+            Vec::from_iter(cib.descendants().filter_map(|it| it.get("value"))),
+            ["190", "1", "1"]
+        );
+    }
 
     #[test]
     fn only_the_uncounted_stop_ends_now() {
