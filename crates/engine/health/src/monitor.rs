@@ -216,7 +216,8 @@ impl Monitor {
         }
         self.send(now, ring, report);
         ring.set_receive_grace(if links.is_some() { RECEIVE_GRACE } else { Duration::ZERO });
-        ring.set_standing(now, self.standing(now, me, &paths, config.consensus));
+        let standing = self.standing(now, me, &paths, config.consensus);
+        ring.set_standing(now, Standing { lacks_quorum: !local.is_quorate, ..standing });
         if self.verdicts != before || (self.suspect(), self.stops_manager) != asked {
             self.replaced.get_or_insert(before);
         }
@@ -361,6 +362,7 @@ impl Monitor {
             blameless: paths.links.keys().copied().filter(is_blameless).map(NodeId).collect(),
             barred: excluded.map(NodeId).into_iter().chain(self.cut_off.iter().copied()).collect(),
             contact: self.action.contact(now),
+            ..Standing::default()
         }
     }
 }

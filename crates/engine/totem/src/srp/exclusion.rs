@@ -24,6 +24,8 @@ pub struct Standing {
     pub barred: Vec<NodeId>,
     /// Whether this node itself is excluded.
     pub contact: Contact,
+    /// Whether this node's ring has no quorum, so that the loss of a member does no harm.
+    pub lacks_quorum: bool,
 }
 
 /// How this node treats all other nodes.

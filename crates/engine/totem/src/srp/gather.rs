@@ -189,7 +189,8 @@ impl Srp {
 
     fn process_join(&mut self, now: Time, header_nodeid: u32, join: &Join) {
         self.note_leave(header_nodeid, join);
-        if !self.memb.contains(&join.system_from) {
+        let is_trusted = self.memb.contains(&join.system_from) && !self.prevents_merge(join);
+        if !is_trusted {
             self.gathering.note_foreign_list(join);
         }
         if self.gathering.has_same_lists(join) {
@@ -200,13 +201,27 @@ impl Srp {
                 self.create_commit_token(now);
                 return;
             }
-        } else if self.gathering.merge_lists(join, &self.memb) {
+        } else if self.gathering.merge_lists(join, if is_trusted { &self.memb } else { &[] }) {
             self.enter_gather(now, GatherReason::MergeJoin);
             return;
         }
         if self.state == State::Operational {
             self.enter_gather(now, GatherReason::JoinOperational);
         }
+    }
+
+    /// Whether a member again lists as failed only nodes of other rings that this node hears.
+    ///
+    /// If each of two rings sided with its own end of a cut, they would never merge. A ring without
+    /// quorum has nothing to lose, so its members treat both ends alike.
+    fn prevents_merge(&self, join: &Join) -> bool {
+        let mut new = join.failed_list.iter().filter(|it| !self.gathering.failed_list.contains(it));
+        let is_heard =
+            |node: &NodeId| !self.memb.contains(node) && self.gathering.has_list_of(*node);
+        self.exclusion.standing.lacks_quorum
+            && self.merge_guard.has_failed_merge
+            && new.next().is_some_and(is_heard)
+            && new.all(is_heard)
     }
 
     /// Restarts GATHER with the nodes that agreed, or waits for the commit token if all did.
@@ -423,7 +438,9 @@ impl Srp {
         let Standing { doubted, blameless, .. } = &self.exclusion.standing;
         let others = || self.gathering.candidates().into_iter().filter(|node| *node != self.me);
         // The loss of a member must not wait for another round.
-        let are_foreign = silent.iter().all(|node| !self.memb.contains(node));
+        let are_foreign = silent
+            .iter()
+            .all(|node| !self.memb.contains(node) || self.gathering.has_list_of(*node));
         if let Some(fewer) = self.gathering.compromise(&silent).filter(|_| are_foreign) {
             silent = fewer;
         } else if silent.iter().all(|node| blameless.contains(node))

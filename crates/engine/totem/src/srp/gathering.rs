@@ -7,6 +7,7 @@ use crate::wire::{Join, MAX_PROCESSORS};
 use base::{NodeId, Time};
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -52,7 +53,7 @@ pub(super) struct Gathering {
     pub(super) leavers: BTreeSet<NodeId>,
     /// Members that have sent from another ring, and so may have restarted.
     pub(super) in_other_ring: BTreeSet<NodeId>,
-    /// The latest failed list of each node that is not a member.
+    /// The latest failed list of each node whose list this node does not adopt.
     foreign_failed: BTreeMap<NodeId, Vec<NodeId>>,
     /// The consensus timeout begins at this time at the earliest.
     pub(super) consensus_from: Time,
@@ -211,17 +212,23 @@ impl Gathering {
         self.candidates().into_iter().filter(|node| !self.consensus.contains(node)).collect()
     }
 
-    /// Call it for a join message from a node that is not a member.
+    /// Call it for a join message whose failed list this node does not adopt.
     pub(super) fn note_foreign_list(&mut self, join: &Join) {
         if self.proc_list.contains(&join.system_from) {
             self.foreign_failed.insert(join.system_from, join.failed_list.clone());
         }
     }
 
+    /// Whether [`note_foreign_list`](Self::note_foreign_list) has a list of this node.
+    pub(super) fn has_list_of(&self, node: NodeId) -> bool {
+        self.foreign_failed.contains_key(&node)
+    }
+
     /// The smallest part of the `silent` nodes without which another of them agrees.
     ///
     /// Two nodes of other rings that do not reach each other list each other as failed, so neither
     /// agrees with this node. If it failed both, every merge would end with the same small rings.
+    /// All nodes must choose the same part, so the higher id loses a tie.
     pub(super) fn compromise(&self, silent: &[NodeId]) -> Option<Vec<NodeId>> {
         let lists = silent.iter().filter_map(|node| self.foreign_failed.get(node));
         let lists = lists.filter(|failed| subset(&self.failed_list, failed));
@@ -230,7 +237,7 @@ impl Gathering {
                 Vec::from_iter(all.iter().copied().filter(|it| !self.failed_list.contains(it)))
             })
             .filter(|more| !more.is_empty() && subset(more, silent))
-            .min_by_key(Vec::len)
+            .min_by_key(|more| (more.len(), Reverse(more.iter().max().copied())))
     }
 
     pub(super) fn fail(&mut self, node: NodeId) {

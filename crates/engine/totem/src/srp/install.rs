@@ -268,6 +268,7 @@ impl Srp {
         self.store.finish_recovery(last_recovered);
         self.recovery.outgoing.clear();
         self.rotation.last_aru = self.first.message;
+        self.merge_guard.has_failed_merge = false;
         if self.gathering.has_failed_nodes() {
             self.merge_guard.start_ignoring(now, &self.config, was_stalled);
             if was_stalled && self.memb.len() > 1 && joined.is_empty() && left.is_empty() {

@@ -15,6 +15,8 @@ pub(super) struct MergeGuard {
     rounds: u8,
     ignore_foreign_for: Duration,
     ignore_foreign_until: Time,
+    /// The last merge has ended with the same members.
+    pub(super) has_failed_merge: bool,
 }
 
 impl MergeGuard {
@@ -61,6 +63,7 @@ impl MergeGuard {
     /// Extends that period after a merge has ended with the same members. The next one will probably
     /// fail, too, and the ring delivers nothing until a witness has voted.
     pub(super) fn note_failed_merge(&mut self, now: Time, config: &Config) {
+        self.has_failed_merge = true;
         let until = now + AFTER_FAILED_MERGE.min(config.token);
         self.ignore_foreign_until = self.ignore_foreign_until.max(until);
     }
