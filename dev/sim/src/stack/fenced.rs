@@ -265,6 +265,8 @@ impl Host {
     pub(crate) fn announce_active_resources(&mut self, env: &mut Env<'_>) {
         if self.sbd_check().is_some() {
             let cib = self.document().cloned().map(Arc::new);
+            let nodes = cib.iter().flat_map(sbd_check::nodes_with_unmanaged_resources).collect();
+            self.fenced_input(env, Input::Exits(nodes));
             if let Some(flaw) = sbd_check::flaw_at_shutdown(cib.as_ref(), &self.name) {
                 self.fenced_input(env, Input::SbdChecked(Some(flaw)));
             }

@@ -18,6 +18,8 @@ pub enum Flaw {
     UnreadableCib,
     /// Pacemaker has shut down and left resources active.
     LeftActive,
+    /// It may have done so while no other fencer could hear of that.
+    MaybeLeftActive,
     /// A check could not be made. Also stands for the flaws of later releases.
     Unchecked,
 }
@@ -44,7 +46,7 @@ impl Flaw {
             Flaw::TooSlow(seconds) => format!("timeout:{seconds}"),
             Flaw::IgnoresPacemaker => "pacemaker".into(),
             Flaw::UnreadableCib => "cib".into(),
-            Flaw::LeftActive => "left".into(),
+            Flaw::LeftActive | Flaw::MaybeLeftActive => "left".into(),
             Flaw::Unchecked => "unchecked".into(),
         }
     }
@@ -58,7 +60,7 @@ impl Flaw {
         match self {
             Flaw::WrongName(name) => !name.eq_ignore_ascii_case(slot),
             // sbd stops with the engine, and no peer can see whether the host is still on.
-            Flaw::LeftActive => true,
+            Flaw::LeftActive | Flaw::MaybeLeftActive => true,
             _ => false,
         }
     }
@@ -80,7 +82,7 @@ impl Flaw {
                 "`journalctl -u pacemaker -g libraries` on {node} says why. Undo that change, or \
                  set the CIB's validate-with to a numbered schema"
             ),
-            Flaw::LeftActive => format!("Start Pacemaker on {node}"),
+            Flaw::LeftActive | Flaw::MaybeLeftActive => format!("Start Pacemaker on {node}"),
             Flaw::Unchecked => format!("To check it again, {restart}"),
         }
     }
@@ -98,6 +100,9 @@ impl fmt::Display for Flaw {
             Flaw::IgnoresPacemaker => f.write_str("does not watch Pacemaker and quorum"),
             Flaw::UnreadableCib => f.write_str("cannot read the CIB"),
             Flaw::LeftActive => f.write_str("saw a clean shutdown, which left resources active"),
+            Flaw::MaybeLeftActive => f.write_str(
+                "may have seen a clean shutdown in maintenance, which leaves resources active",
+            ),
             Flaw::Unchecked => f.write_str("could not be checked"),
         }
     }

@@ -5,8 +5,9 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use base::value::is_true;
 use cib::fencing::Topology;
-use cib::settings::{NO_QUORUM_POLICY, NoQuorum};
+use cib::settings::{MAINTENANCE_MODE, NO_QUORUM_POLICY, NoQuorum};
 use pacemaker_client::cib::Event;
 use scheduler::Input;
 use scheduler::fence_devices::fence_devices;
@@ -25,6 +26,8 @@ pub struct Config {
     pub names: Names,
     /// The partition has no quorum, and `no-quorum-policy` does not ignore that.
     pub lacks_quorum: bool,
+    /// The cluster nodes that are in maintenance, alone or with the cluster.
+    pub in_maintenance: Vec<String>,
     /// When date rules must be evaluated again, in seconds since 1970.
     pub changes_at: Option<i64>,
 }
@@ -50,8 +53,9 @@ pub fn is_affected_by(event: &Event) -> bool {
 pub fn read(cib: &Arc<Element>, own: &str, clock: Input) -> Config {
     let mut config = Config::default();
     let Some(configuration) = cib.child("configuration") else { return config };
-    config.lacks_quorum = cib.get("have-quorum") == Some("0")
-        && scheduler::rules::options(cib, clock).get(&NO_QUORUM_POLICY) != NoQuorum::Ignore;
+    let options = scheduler::rules::options(cib, clock);
+    config.lacks_quorum =
+        cib.get("have-quorum") == Some("0") && options.get(&NO_QUORUM_POLICY) != NoQuorum::Ignore;
     let found = fence_devices(cib, own, clock);
     config.changes_at = found.changes_at;
     for found in found.devices {
@@ -68,8 +72,16 @@ pub fn read(cib: &Arc<Element>, own: &str, clock: Input) -> Config {
     config.topology = Topology::read(configuration);
     let nodes = configuration.child("nodes").into_iter().flat_map(|all| all.children_named("node"));
     // The id of a remote node is its name, which may be a number.
+    let nodes = Vec::from_iter(nodes.filter(|node| node.get("type") != Some("remote")));
+    let is_set =
+        |pair: &Element| pair.get("name") == Some("maintenance") && is_true(pair.get("value"));
+    config.in_maintenance = nodes
+        .iter()
+        .filter(|node| options.get(&MAINTENANCE_MODE) || node.descendants().any(is_set))
+        .filter_map(|node| Some(node.get("uname")?.to_owned()))
+        .collect();
     config.names = nodes
-        .filter(|node| node.get("type") != Some("remote"))
+        .iter()
         .filter_map(|node| Some((node.id()?.parse().ok()?, node.get("uname")?.to_owned())))
         .collect();
     config

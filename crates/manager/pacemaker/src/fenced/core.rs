@@ -79,6 +79,8 @@ pub enum Input<'a> {
     Watchdog(Watchdog),
     /// This node's sbd was checked.
     SbdChecked(Option<cib::fencing::sbd_flaw::Flaw>),
+    /// This fencer exits next. These nodes have active resources that the cluster does not manage.
+    Exits(Vec<String>),
 }
 
 #[derive(Debug, PartialEq)]
@@ -173,6 +175,8 @@ pub struct Core {
     pub(super) ring: BTreeSet<u32>,
     /// See [`Config::lacks_quorum`].
     pub(super) lacks_quorum: bool,
+    /// See [`Config::in_maintenance`]. `None` until the CIB was read.
+    pub(super) in_maintenance: Option<Vec<String>>,
     pub(super) names: NodeNames,
     pub(super) incarnations: PeerIncarnations,
     pub(super) jobs: BTreeMap<u64, Job>,
@@ -208,6 +212,7 @@ impl Core {
             peers: BTreeMap::new(),
             ring: BTreeSet::new(),
             lacks_quorum: false,
+            in_maintenance: None,
             names: NodeNames::default(),
             incarnations: PeerIncarnations::default(),
             jobs: BTreeMap::new(),
@@ -267,6 +272,7 @@ impl Core {
             Input::Peer { from, message, fresh_id } => self.on_peer(now, from, message, fresh_id),
             Input::Peers(peers) => {
                 let before = std::mem::replace(&mut self.peers, peers);
+                self.review_doubts(false);
                 self.mark_rejoined_targets(&before);
                 self.sync_new_peers(&before);
                 self.review_watchdog_waits(now, &before);
@@ -282,6 +288,9 @@ impl Core {
             }
             Input::Configured(mut config) => {
                 self.lacks_quorum = config.lacks_quorum;
+                let before =
+                    self.in_maintenance.replace(std::mem::take(&mut config.in_maintenance));
+                self.review_doubts(before.is_none());
                 // The watchdog resource only lists nodes; its agent is never run.
                 config
                     .devices
@@ -292,6 +301,7 @@ impl Core {
             }
             Input::Watchdog(watchdog) => self.on_watchdog(watchdog),
             Input::SbdChecked(flaw) => self.on_sbd_checked(flaw),
+            Input::Exits(nodes) => self.doubt(nodes),
         }
     }
 

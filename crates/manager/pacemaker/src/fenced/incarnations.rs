@@ -40,16 +40,18 @@ impl PeerIncarnations {
         self.own_sbd = Some(sbd);
     }
 
+    pub fn runs_sbd(&self) -> bool {
+        matches!(self.own_sbd, Some(Sbd::Runs(_)))
+    }
+
     /// The state of sbd in a peer's latest hello.
     pub fn sbd_of(&self, peer: &str) -> Option<&Sbd> {
         self.sbd.get(&peer.to_ascii_lowercase())
     }
 
     pub fn flaw_of(&self, peer: &str) -> Option<&Flaw> {
-        if self.left_active.contains(peer) {
-            return Some(&Flaw::LeftActive);
-        }
-        self.flaws.get(&peer.to_ascii_lowercase())?.as_ref()
+        let announced = || self.flaws.get(&peer.to_ascii_lowercase())?.as_ref();
+        self.left_active.flaw_of(peer).or_else(announced)
     }
 
     pub fn knows_flaws(&self) -> bool {
@@ -98,6 +100,8 @@ impl PeerIncarnations {
                 (None, None) => {}
             }
         }
+        let doubted = hello.children_named("sbd_doubt").filter_map(|it| it.get("node"));
+        doubted.filter(|node| !is_peer(node)).for_each(|node| _ = self.left_active.doubt(node));
         match hello.get("st_sbd") {
             Some(sbd) => self.sbd.insert(peer.to_ascii_lowercase(), Sbd::parse(sbd)),
             None => self.sbd.remove(&peer.to_ascii_lowercase()),

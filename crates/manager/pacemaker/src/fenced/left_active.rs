@@ -5,11 +5,18 @@
 //!
 //! A notice belongs to the incarnation that has sent it. That lets a fencer recognize an outdated
 //! notice from a peer that was off when the node returned.
+//!
+//! No fencer hears the notice of the last node that stops. So a fencer *doubts* a node that may have
+//! stopped in maintenance while it was down or cut off itself. A doubt is kept, passed on and ended
+//! like a notice.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use cib::fencing::sbd_flaw::Flaw;
 use xml::Element;
+
+/// Stands for the incarnation in the stored line of a doubt.
+const DOUBT: &str = "?";
 
 /// By node name in lower case.
 #[derive(Debug, Default)]
@@ -18,6 +25,7 @@ pub struct LeftActive {
     notices: BTreeMap<String, String>,
     /// The incarnation of each node's last notice that no longer applies.
     ended: BTreeMap<String, String>,
+    doubted: BTreeSet<String>,
     /// The file lacks a change.
     has_changed: bool,
 }
@@ -26,24 +34,30 @@ impl LeftActive {
     /// Reads the text of [`take_text`](Self::take_text).
     pub fn parse(text: &str) -> LeftActive {
         let lines = text.lines().filter_map(|line| line.split_once(' '));
-        let notices = lines.map(|(incarnation, node)| (node.to_owned(), incarnation.to_owned()));
-        LeftActive { notices: notices.collect(), ..LeftActive::default() }
+        let all = lines.map(|(incarnation, node)| (node.to_owned(), incarnation.to_owned()));
+        let (doubts, notices): (BTreeMap<_, _>, _) = all.partition(|it| it.1 == DOUBT);
+        LeftActive { notices, doubted: doubts.into_keys().collect(), ..LeftActive::default() }
     }
 
     /// What to keep on disk, if that has changed since the last call.
     pub fn take_text(&mut self) -> Option<String> {
         let lines =
             self.notices.iter().map(|(node, incarnation)| format!("{incarnation} {node}\n"));
-        std::mem::take(&mut self.has_changed).then(|| lines.collect())
+        let doubts = self.doubted.iter().map(|node| format!("{DOUBT} {node}\n"));
+        std::mem::take(&mut self.has_changed).then(|| lines.chain(doubts).collect())
     }
 
-    pub fn contains(&self, node: &str) -> bool {
-        self.notices.contains_key(&node.to_ascii_lowercase())
+    pub fn flaw_of(&self, node: &str) -> Option<&'static Flaw> {
+        let node = node.to_ascii_lowercase();
+        match self.notices.contains_key(&node) {
+            true => Some(&Flaw::LeftActive),
+            false => self.doubted.contains(&node).then_some(&Flaw::MaybeLeftActive),
+        }
     }
 
     /// Whether there is nothing to pass on.
     pub fn is_empty(&self) -> bool {
-        self.notices.is_empty() && self.ended.is_empty()
+        self.notices.is_empty() && self.ended.is_empty() && self.doubted.is_empty()
     }
 
     pub fn add(&mut self, node: &str, incarnation: &str) {
@@ -51,8 +65,21 @@ impl LeftActive {
         self.has_changed |= old.as_deref() != Some(incarnation);
     }
 
+    /// Returns whether the doubt is new.
+    pub fn doubt(&mut self, node: &str) -> bool {
+        let is_new = self.doubted.insert(node.to_ascii_lowercase());
+        self.has_changed |= is_new;
+        is_new
+    }
+
+    /// The node's fencer is a peer, and will send a notice if it must.
+    pub fn end_doubt(&mut self, node: &str) {
+        self.has_changed |= self.doubted.remove(&node.to_ascii_lowercase());
+    }
+
     /// The node runs a fencer again, or is known to be off.
     pub fn end(&mut self, node: &str) {
+        self.end_doubt(node);
         if let Some((node, incarnation)) = self.notices.remove_entry(&node.to_ascii_lowercase()) {
             self.ended.insert(node, incarnation);
             self.has_changed = true;
@@ -67,9 +94,12 @@ impl LeftActive {
         let notices =
             self.notices.iter().map(|it| element(it).with("code", Flaw::LeftActive.code()));
         notices.chain(self.ended.iter().map(element)).for_each(|it| hello.push(it));
+        for node in &self.doubted {
+            hello.push(Element::new("sbd_doubt").with("node", node.as_str()));
+        }
     }
 
-    /// Reads one element of [`write_to`](Self::write_to). `is_back` says whether another
+    /// Reads one `sbd_flaw` of [`write_to`](Self::write_to). `is_back` says whether another
     /// incarnation of that node is a peer.
     pub fn read(&mut self, node: &str, incarnation: &str, is_notice: bool, is_back: bool) {
         let is_same =

@@ -141,6 +141,15 @@ pub fn flaw_at_shutdown(cib: Option<&Arc<Element>>, node: &str) -> Option<Flaw> 
     cib.is_none_or(|cib| has_active_resources(cib, node)).then_some(Flaw::LeftActive)
 }
 
+/// The cluster nodes that would leave resources active if they shut down now.
+pub fn nodes_with_unmanaged_resources(cib: &Arc<Element>) -> Vec<String> {
+    let state = scheduler::status(cib, scheduler::Input::default());
+    let nodes = state.node_order.iter().map(|it| &state.nodes[*it]);
+    let stays = |rsc: &_| !state.rscs[*rsc].managed && state.agent(*rsc).0 != "stonith";
+    let nodes = nodes.filter(|it| it.connection.is_none() && it.running.iter().any(stays));
+    nodes.map(|it| it.name.to_string()).collect()
+}
+
 /// Whether anything but fence devices is active on `node`.
 fn has_active_resources(cib: &Arc<Element>, node: &str) -> bool {
     let state = scheduler::status(cib, scheduler::Input::default());

@@ -206,6 +206,7 @@ fn run(stand_alone: bool) -> io::Result<CrmExit> {
                             if let Some((wire, _)) = &mut shell.cluster {
                                 wire.leave();
                             }
+                            left_active_file::flush();
                             return Ok(CrmExit::Ok);
                         }
                     }
@@ -528,6 +529,9 @@ impl Shell {
             return;
         }
         let cib = Live::connect("cib_ro", "stonith-ng").ok().and_then(|mut it| it.document().ok());
+        self.input(Input::Exits(
+            cib.iter().flat_map(sbd_check::nodes_with_unmanaged_resources).collect(),
+        ));
         let Some(flaw) = sbd_check::flaw_at_shutdown(cib.as_ref(), &self.own) else { return };
         self.input(Input::SbdChecked(Some(flaw)));
         let Some((wire, group)) = &mut self.cluster else { return };

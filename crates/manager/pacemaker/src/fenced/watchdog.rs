@@ -236,6 +236,27 @@ impl Core {
         self.outputs.extend(self.incarnations.left_active.take_text().map(Output::StoreLeftActive));
     }
 
+    /// A fencer that has just started, or has no quorum, may have missed the stop of any absent node.
+    pub(super) fn review_doubts(&mut self, has_started: bool) {
+        self.peers.keys().for_each(|peer| self.incarnations.left_active.end_doubt(peer));
+        let is_absent = |node: &&String| !self.peers.keys().any(|it| it.eq_ignore_ascii_case(node));
+        let nodes = self.in_maintenance.iter().flatten().filter(is_absent);
+        self.doubt(nodes.filter(|_| has_started || self.lacks_quorum).cloned().collect());
+    }
+
+    /// Notes that these nodes may stop next to active resources, and this fencer would not hear of it.
+    pub(super) fn doubt(&mut self, mut nodes: Vec<String>) {
+        nodes.retain(|node| {
+            self.incarnations.runs_sbd()
+                && !node.eq_ignore_ascii_case(&self.own)
+                && self.incarnations.left_active.doubt(node)
+        });
+        self.store_left_active();
+        if !nodes.is_empty() {
+            self.send(None, self.hello());
+        }
+    }
+
     /// Announces whether the other fencers can rely on this node's sbd.
     pub(super) fn on_sbd_checked(&mut self, flaw: Option<Flaw>) {
         let flaw = flaw.filter(Flaw::is_certain);

@@ -6,7 +6,7 @@ use cib::fencing::sbd_flaw::Flaw;
 use xml::Element;
 
 use super::super::config::Config;
-use super::super::core::{Core, Input};
+use super::super::core::{Core, Input, Output};
 use super::super::incarnations::PeerIncarnations;
 use super::super::left_active::LeftActive;
 use super::super::watchdog::Watchdog;
@@ -312,4 +312,51 @@ fn a_peer_that_was_off_learns_that_the_node_has_returned_since() {
         assert_eq!((stayed.flaw_of("n1"), booted.flaw_of("n1")), (None, None), "{has_heard}");
         assert_eq!(booted.left_active.take_text().as_deref(), Some(""));
     }
+}
+
+fn stored(core: &mut Core) -> Option<String> {
+    let texts = std::iter::from_fn(|| core.poll_output()).filter_map(|it| match it {
+        Output::StoreLeftActive(text) => Some(text),
+        _ => None,
+    });
+    texts.last()
+}
+
+#[test]
+fn a_node_in_maintenance_is_doubted_if_its_stop_could_have_been_missed() {
+    let now = base::Now::default();
+    let peers =
+        |names: &[&str]| Input::Peers(names.iter().map(|it| it.to_string()).zip(1..).collect());
+    let configured = |lacks_quorum| {
+        let in_maintenance = vec!["n1".into(), "N2".into(), "n3".into()];
+        Input::Configured(Config { in_maintenance, lacks_quorum, ..Config::default() })
+    };
+    let mut without_sbd = Core::new("n1", 1);
+    without_sbd.handle_input(now, configured(true));
+    assert_eq!(stored(&mut without_sbd), None);
+
+    let mut core = Core::new("n1", 1).with_sbd(cib::fencing::watchdog::Sbd::parse("5s"));
+    for (input, text) in [
+        (peers(&["n1", "n3"]), None),
+        (configured(false), Some("? n2\n")),
+        (peers(&["n1", "N2", "n3"]), Some("")),
+        // With quorum, the fencer would have heard of a stop.
+        (peers(&["n1", "N2"]), None),
+        (configured(false), None),
+        (configured(true), Some("? n3\n")),
+        (Input::Exits(vec!["n1".into(), "N2".into()]), Some("? n2\n? n3\n")),
+    ] {
+        core.handle_input(now, input);
+        assert_eq!(stored(&mut core).as_deref(), text);
+    }
+}
+
+#[test]
+fn a_stored_doubt_is_passed_on_unless_the_node_is_a_peer() {
+    let (mut booted, mut other) = (PeerIncarnations::default(), PeerIncarnations::default());
+    booted.left_active = LeftActive::parse("? n1\n? n2\n");
+    other.record("n3", &booted.hello(), |node| node != "n1");
+    assert_eq!((other.flaw_of("n1"), other.flaw_of("n2")), (Some(&Flaw::MaybeLeftActive), None));
+    other.left_active.end("n1");
+    assert_eq!(other.flaw_of("n1"), None);
 }
