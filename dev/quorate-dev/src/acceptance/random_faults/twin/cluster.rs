@@ -13,7 +13,7 @@ use super::super::plan::{Layout, Nodes};
 use super::super::setup::all_are_online;
 use super::cib::{self, ADMINISTRATOR};
 use super::outcome::{Harm, Outcome};
-use super::plan::{Phase, Plan, Routine, Setting};
+use super::plan::{Phase, Plan, Routine, Service, Setting};
 use super::site::{self, Placement, Site, Stack};
 use super::steps::{self, Step};
 
@@ -22,6 +22,9 @@ const OBSERVATION_INTERVAL: Duration = Duration::from_millis(300);
 /// Half of the token timeout.
 const PAUSE: Duration = Duration::from_secs(5);
 const START_ATTEMPTS: u32 = 4;
+/// On both stacks, a unit that ends within this time has failed to start. Only Debian's is still busy
+/// meanwhile, so a routine that began at once would be earlier on ours.
+const UNIT_START: Duration = Duration::from_secs(2);
 
 /// Prints the CIB, and fails unless the cluster is at rest. The CIB must stay the same for a second,
 /// because a fail count arrives after its result.
@@ -69,6 +72,9 @@ impl<'a> Cluster<'a> {
         while !(self.is_as_new && self.is_node_1_dc) {
             attempts.next().ok_or_else(|| io::Error::other("node 1 never stayed the DC"))?;
             self.start()?;
+        }
+        if self.plan.services.contains(&Service::Nginx) {
+            self.watch(UNIT_START)?;
         }
         let steps = steps::of(self.plan, routine, phase, |node| self.site.name(node));
         for (number, step) in steps.iter().enumerate() {
