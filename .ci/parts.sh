@@ -130,6 +130,8 @@ fixed_seeds() {
         simulate 267 1 --whole && simulate 1698 1 --whole &&
         # One of two nodes pauses twice, and must not fence the other.
         simulate 20270621 1 --whole &&
+        # An earlier failure expires during an election, and must not erase a new one.
+        simulate 308 1 --whole --slow &&
         # A node that is gone must not be excluded for the pauses of another one.
         simulate 84 1 --witness
 }

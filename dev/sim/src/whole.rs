@@ -36,6 +36,7 @@ mod obstacles;
 mod pacemakerd;
 mod past;
 mod receipts;
+mod records;
 mod report;
 mod run;
 mod sbd;

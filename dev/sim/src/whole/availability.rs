@@ -8,10 +8,10 @@ use base::Time;
 
 use super::cluster::Cluster;
 use super::commands::is_unmanaged;
-use super::coverage::{Exception, Rare};
+use super::coverage::Rare;
 use super::delays::{limit, recovery_time};
 use super::entitlement::Entitlement;
-use super::facts::{Claim, Facts, Nodes, claim, membership_time, names, ring_of};
+use super::facts::{Claim, Facts, Nodes, claim, membership_time, names};
 use super::goals::{Goal, Need};
 use super::mix::seconds;
 use super::obstacles::{configuration, obstacles, obstacles_at, places};
@@ -21,12 +21,6 @@ use crate::rule::Rule;
 
 /// After the deadline, the rules about the status need this long to fail.
 pub(super) const STATUS_TIME: Duration = seconds(22);
-
-/// Each ring stays with its end of the cut. Totem drops no member to gain another.
-const TWO_HALVES: Exception = Exception {
-    rule: Rule::ServiceDown,
-    when: "two rings of equal size have no quorum, and a cut between two nodes keeps them apart",
-};
 
 pub(super) struct Availability {
     entitlement: Entitlement,
@@ -63,6 +57,10 @@ impl Availability {
     /// Whether a service is down although it could run.
     pub fn owes(&self) -> bool {
         !self.owed_since.is_empty()
+    }
+
+    pub fn owes_goal(&self, goal: Goal) -> bool {
+        self.owed_since.contains_key(&goal)
     }
 
     pub fn expects_service(&self, cluster: &Cluster, facts: &Facts, past: &Past) -> bool {
@@ -104,11 +102,7 @@ impl Availability {
                 .then(|| able(cluster, facts, past, &providers, goal))
                 .flatten();
             self.is_due |= is_late && able.is_some();
-            let debtor = able.filter(|_| !is_met).filter(|_| {
-                let is_cut = matches!(providers, Providers::AnyOf(ref sets) if sets.len() > 1);
-                let is_half = |at: &usize| ring_of(cluster, *at).len() * 2 == awake.len();
-                !cluster.found.excuses(TWO_HALVES, is_cut && awake.iter().all(is_half))
-            });
+            let debtor = able.filter(|_| !is_met);
             if let Some(nodes) = debtor {
                 let since = from.max(*self.owed_since.entry(goal).or_insert(now));
                 check_recovery(cluster, facts, past, goal, nodes, since);

@@ -15,10 +15,12 @@ use base::Time;
 use super::cluster::{Cluster, Event};
 use super::facts::{Facts, Nodes};
 use super::faults::Planned;
+use super::past::Past;
 
 /// What the judge knows in one round.
 pub(super) struct Round<'a> {
     pub facts: &'a Facts,
+    pub past: &'a Past,
     /// The faults that last.
     pub active: &'a [Planned],
     /// The last start or end of a fault that may do harm.

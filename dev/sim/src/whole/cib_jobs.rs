@@ -41,6 +41,7 @@ use super::coverage::Rare;
 use super::driver::Driver;
 use super::facts::{Nodes, has_joined};
 use super::faults::Planned;
+use super::judge::Judge;
 use super::mix::pick;
 use super::watch::Watch;
 
@@ -209,8 +210,8 @@ impl Driver for CibJobs {
         self.rules.on_fault(planned);
     }
 
-    fn set_calm(&mut self, is_calm: bool) {
-        self.rules.set_calm(is_calm);
+    fn before_round(&mut self, _cluster: &mut Cluster, judge: &Judge) {
+        self.rules.set_calm(judge.is_calm());
     }
 
     fn on_round(&mut self, cluster: &mut Cluster, active: &[Planned]) {

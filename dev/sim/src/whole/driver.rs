@@ -7,6 +7,7 @@ use rand::rngs::StdRng;
 use super::cluster::Cluster;
 use super::faults::Planned;
 use super::goals::Goal;
+use super::judge::Judge;
 
 /// Runs the cores of some kinds of jobs, and checks their rules. It pushes `Event::JobActs` before a
 /// step that may stop a service.
@@ -33,8 +34,8 @@ pub(super) trait Driver {
     /// Called just before a fault starts. `on_round` does not see a fault without a duration.
     fn on_fault(&mut self, _planned: &Planned) {}
 
-    /// Called just before `on_round`: whether a ring has dealt with all faults so far.
-    fn set_calm(&mut self, _is_calm: bool) {}
+    /// Called before the `on_round` of any driver.
+    fn before_round(&mut self, _cluster: &mut Cluster, _judge: &Judge) {}
 
     /// Called twice in each second, and when a fault starts or ends.
     fn on_round(&mut self, _cluster: &mut Cluster, _active: &[Planned]) {}
@@ -76,9 +77,9 @@ impl<A: Driver, B: Driver> Driver for (A, B) {
         self.1.on_fault(planned);
     }
 
-    fn set_calm(&mut self, is_calm: bool) {
-        self.0.set_calm(is_calm);
-        self.1.set_calm(is_calm);
+    fn before_round(&mut self, cluster: &mut Cluster, judge: &Judge) {
+        self.0.before_round(cluster, judge);
+        self.1.before_round(cluster, judge);
     }
 
     fn on_round(&mut self, cluster: &mut Cluster, active: &[Planned]) {

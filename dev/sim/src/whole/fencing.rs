@@ -25,7 +25,7 @@ const IGNORES_QUORUM: Exception = healthy("with `no-quorum-policy=ignore`, the n
 /// To the other nodes, that is the same as a power cut while they were down.
 pub(super) const fn unheard(rule: Rule) -> Exception {
     let when =
-        "an administrator has stopped sbd next to running resources, with no other fencer up";
+        "sbd was stopped next to running resources, and no other node can know or expect that";
     Exception { rule, when }
 }
 

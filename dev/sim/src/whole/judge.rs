@@ -239,6 +239,11 @@ impl Judge {
         !is_harmless
     }
 
+    /// Whether a goal is missed although nothing prevents it.
+    pub fn owes(&self, goal: Goal) -> bool {
+        self.availability.owes_goal(goal)
+    }
+
     pub fn check_events(&mut self, cluster: &mut Cluster) {
         let now = cluster.now();
         for (at, event) in std::mem::take(&mut cluster.events) {
@@ -340,8 +345,13 @@ impl Judge {
         active.iter().for_each(|it| self.fencing.on_fault(cluster, &it.fault));
         self.fencing.check(cluster, &facts, &self.availability);
         self.changes.check(cluster, &facts);
-        let round =
-            Round { facts: &facts, active, disturbed: self.disturbed, calm: self.calm.as_ref() };
+        let round = Round {
+            facts: &facts,
+            past: &self.past,
+            active,
+            disturbed: self.disturbed,
+            calm: self.calm.as_ref(),
+        };
         self.behaviours.iter_mut().for_each(|it| it.on_round(cluster, &round));
         self.check_rings(cluster, &facts);
         self.check_locks(cluster, &facts);
@@ -575,7 +585,13 @@ fn is_idle(cluster: &Cluster, facts: &Facts, ring: &Nodes) -> bool {
 fn awaits_confirmation(cluster: &Cluster, past: &Past, ring: &Nodes) -> bool {
     let is_managed =
         |at: &usize| ring.iter().any(|it| !is_unmanaged(configuration(cluster, *it), SERVICE, *at));
-    cluster.mix.has_sbd() && past.left_active.iter().any(is_managed)
+    let is_gone =
+        |at: &usize| past.left_active.contains(at) || !ring.contains(at) || !cluster.responds(*at);
+    cluster
+        .all()
+        .filter(|at| past.may_be_unwatched(cluster, *at))
+        .filter(is_gone)
+        .any(|at| is_managed(&at))
 }
 
 fn check_active_twice(cluster: &mut Cluster, past: &Past, id: &str, has_forked: bool) {

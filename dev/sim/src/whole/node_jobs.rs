@@ -28,6 +28,7 @@ use super::cluster::{Cluster, Event};
 use super::coverage::Rare;
 use super::driver::Driver;
 use super::faults::{Fault, Planned};
+use super::judge::Judge;
 use super::mix::{Older, millis, pick};
 
 /// What all nodes have in common.
@@ -115,6 +116,11 @@ impl Driver for NodeJobs {
             self.shared.rules.check_result(cluster, &self.members);
             self.erase_removed(cluster);
         }
+    }
+
+    /// The rules of another driver count the votes, too.
+    fn before_round(&mut self, cluster: &mut Cluster, _judge: &Judge) {
+        engines::follow(cluster, &mut self.members);
     }
 
     fn on_round(&mut self, cluster: &mut Cluster, active: &[Planned]) {

@@ -5,7 +5,7 @@ use xml::Element;
 
 use super::cib_jobs::{keeps_off, may_end_standby, stays_broken};
 use super::cluster::Cluster;
-use super::commands::Setting;
+use super::commands::{Setting, is_unmanaged};
 use super::coverage::Exception;
 use super::facts::{Nodes, can_fence, ring_of, surely_keep_quorum};
 use super::goals::{Goal, Need};
@@ -108,7 +108,9 @@ pub(super) fn obstacles(
         (is_on(Setting::Maintenance) || cluster.all().any(is_held)).then_some(Obstacle::Unmanaged),
     );
     if let Goal::Runs(_, Some(Need::With(id) | Need::After(id))) = goal
-        && (!Goal::of(id).is_met(cluster, nodes) || has_copy_in_maintenance(cluster, nodes, id))
+        && (!Goal::of(id).is_met(cluster, nodes)
+            || has_copy_in_maintenance(cluster, nodes, id)
+            || has_failed_unmanaged(cluster, past, nodes, id))
     {
         all.push(Obstacle::Needs(id));
     }
@@ -155,6 +157,15 @@ fn has_copy_in_maintenance(cluster: &Cluster, nodes: &Nodes, id: &str) -> bool {
     })
 }
 
+/// The cluster must not restart it, so it counts as failed although it runs.
+fn has_failed_unmanaged(cluster: &Cluster, past: &Past, nodes: &Nodes, id: &str) -> bool {
+    nodes.iter().any(|at| {
+        cluster.runs(*at, id)
+            && past.unrecovered.contains(&(*at, id.to_owned()))
+            && is_configured(cluster, nodes, |cib| is_unmanaged(cib, id, *at))
+    })
+}
+
 /// The nodes of a partition on which a goal could be met.
 pub(super) fn places(cluster: &Cluster, past: &Past, nodes: &Nodes, goal: Goal) -> Nodes {
     let is_place = |at: &usize| keeps_away(cluster, past, nodes, goal, *at).is_empty();
@@ -175,8 +186,10 @@ fn blocks(cluster: &Cluster, past: &Past, nodes: &Nodes, goal: Goal, at: usize) 
         all.extend((may_need_fencing && mix.has_fencing()).then_some(Obstacle::CannotFence(at)));
     }
     // sbd does not reset a node on which Pacemaker has stopped cleanly.
-    let is_left_active = past.left_active.contains(&at);
-    all.extend((mix.has_sbd() && is_left_active).then_some(Obstacle::CannotFence(at)));
+    let is_gone = !is_member || !cluster.responds(at) || past.left_active.contains(&at);
+    all.extend(
+        (is_gone && past.may_be_unwatched(cluster, at)).then_some(Obstacle::CannotFence(at)),
+    );
     if is_member && lacks_pacemaker(cluster, at) && awaits_probe(cluster, past, nodes, goal, at) {
         all.push(Obstacle::AwaitsProbe(at));
     }
@@ -184,8 +197,11 @@ fn blocks(cluster: &Cluster, past: &Past, nodes: &Nodes, goal: Goal, at: usize) 
     // others keep quorum without it.
     let others = Nodes::from_iter(nodes.iter().copied().filter(|it| *it != at));
     let is_needed_dc = || cluster.hosts[at].is_dc() && !surely_keep_quorum(cluster, &others);
+    // If it has missed the join, the stop of its instance blocks the whole clone.
+    let blocks_clone = matches!(goal, Goal::Instance(_)) && cluster.runs(at, CLONED);
     if hangs
         && (past.may_host(goal, at)
+            || blocks_clone
             || is_needed_dc()
             || awaits_probe(cluster, past, nodes, goal, at))
     {
@@ -204,6 +220,7 @@ fn blocks(cluster: &Cluster, past: &Past, nodes: &Nodes, goal: Goal, at: usize) 
 }
 
 /// Without `node-pending-timeout`, the DC waits for the probes of a member without Pacemaker.
+/// Only an event of the world excuses their lack. A CIB that has them all the same ends the excuse.
 fn awaits_probe(cluster: &Cluster, past: &Past, nodes: &Nodes, goal: Goal, at: usize) -> bool {
     let lacks_history = |cib: &Element| {
         let mut states = cib.child("status").into_iter().flat_map(Element::children);
@@ -211,7 +228,7 @@ fn awaits_probe(cluster: &Cluster, past: &Past, nodes: &Nodes, goal: Goal, at: u
         let mut all = state.into_iter().flat_map(Element::descendants);
         !all.any(|it| it.name() == "lrm_resource" && it.id() == Some(goal.id()))
     };
-    !past.probed.contains(&at)
+    !past.probes.are_known_to(nodes, at)
         && nodes.iter().filter_map(|it| cluster.hosts[*it].document()).any(lacks_history)
 }
 

@@ -10,7 +10,9 @@ use super::facts::{Nodes, can_fence, has_joined, ring_of};
 use super::faults::Fault;
 use super::goals::Goal;
 use super::mix::FAILURE_TIMEOUT;
+use super::records::{Doubts, Probes, knows_maintenance};
 use crate::stack::agents::AgentFault;
+use crate::stack::steps::Step;
 
 /// What may slow down the cluster's work on a node. A calm ring ends it.
 #[derive(Default)]
@@ -29,10 +31,12 @@ pub(super) struct Past {
     /// Those of them on which the stop has left resources running. Without a monitor, the cluster
     /// cannot know that one of these has crashed.
     pub left_active: Nodes,
-    /// Those of them whose stop no other fencer could hear of.
+    /// Those of them whose stop no other fencer could hear of, or expect because of its CIB.
     pub unheard: Nodes,
-    /// The nodes whose resources a calm ring knew. Nothing has made it forget them since.
-    pub probed: Nodes,
+    /// The resources whose failure on a node was reported, and that have not started there since.
+    pub unrecovered: BTreeSet<(usize, String)>,
+    pub probes: Probes,
+    pub doubts: Doubts,
     /// For each goal, the nodes that have had it since a calm ring last did.
     hosts: BTreeMap<(&'static str, bool), Nodes>,
     /// The goals that a stopped node may have had. They have not been met since its return.
@@ -53,29 +57,25 @@ impl Past {
         if let Fault::DaemonKilled(at, _) = *fault {
             self.interrupted.insert(at, now);
         }
-        let keeps_history = matches!(
-            fault,
-            Fault::PacemakerStopped(_) | Fault::ServiceDies | Fault::Event(_) | Fault::Change
-        );
-        if !keeps_history {
-            self.probed.clear();
-        }
+        self.probes.on_fault(fault);
+        self.doubts.on_fault(fault);
     }
 
     pub fn on_event(&mut self, at: usize, event: &Event) {
-        if let Event::Reset(_) = event {
-            self.interrupted.remove(&at);
+        match event {
+            Event::Reset(_) => _ = self.interrupted.remove(&at),
+            Event::Executor(id, Step::ReportsFailure(_)) => {
+                _ = self.unrecovered.insert((at, id.clone()))
+            }
+            Event::Starts(id) => _ = self.unrecovered.remove(&(at, id.clone())),
+            _ => {}
         }
-        if matches!(
-            event,
-            Event::Reset(_) | Event::PacemakerStarted | Event::SettingChanged | Event::JobActs
-        ) {
-            self.probed.clear();
-        }
+        self.probes.on_event(at, event);
+        self.doubts.on_event(at, event);
     }
 
     pub fn on_calm(&mut self, cluster: &Cluster, ring: &Nodes, goals: &[Goal]) {
-        self.probed = ring.iter().copied().filter(|at| has_joined(cluster, *at)).collect();
+        self.probes.on_calm(cluster, ring);
         self.slowness.retain(|at, _| !ring.contains(at));
         self.unfenced = self.unfenced.filter(|_| ring.len() < cluster.mix.nodes);
         for goal in goals.iter().filter(|it| !matches!(it, Goal::Instance(_))) {
@@ -88,6 +88,8 @@ impl Past {
 
     pub fn follow(&mut self, cluster: &Cluster, goals: &[Goal]) {
         let now = cluster.now();
+        self.probes.follow(cluster);
+        self.doubts.follow(cluster);
         self.stopped.retain(|at| {
             !has_joined(cluster, *at)
                 || !cluster.is_quorate(*at)
@@ -102,7 +104,8 @@ impl Past {
                 && !(running.resources().is_empty() && running.crashed().is_empty());
             if is_left && self.left_active.insert(at) {
                 let is_heard = ring_of(cluster, at).iter().any(|it| cluster.responds(*it));
-                self.unheard.extend((!is_heard).then_some(at));
+                let is_expected = cluster.all().all(|it| knows_maintenance(cluster, it, at));
+                self.unheard.extend((!is_heard && !is_expected).then_some(at));
             }
         }
         self.unheard.retain(|at| self.left_active.contains(at));
@@ -174,6 +177,11 @@ impl Past {
     /// Whether a stop has failed on a node. That never expires while the node awaits fencing.
     pub fn has_failed_stop(&self, cluster: &Cluster, at: usize, id: &str) -> bool {
         self.failure_age(cluster, at, id, &["stop"]).is_some()
+    }
+
+    /// Whether the nodes must not rely on this node's sbd.
+    pub fn may_be_unwatched(&self, cluster: &Cluster, at: usize) -> bool {
+        cluster.mix.has_sbd() && (self.left_active.contains(&at) || self.doubts.contains(at))
     }
 
     pub fn was_interrupted(&self, at: usize) -> bool {

@@ -406,7 +406,7 @@ impl<D: Driver> Run<D> {
                 self.cluster.all().for_each(|at| self.cluster.run_units(at));
                 self.driver.on_event(&mut self.cluster);
                 self.judge.check_events(&mut self.cluster);
-                self.driver.set_calm(self.judge.is_calm());
+                self.driver.before_round(&mut self.cluster, &self.judge);
                 self.driver.on_round(&mut self.cluster, &self.active);
                 self.driver.on_event(&mut self.cluster);
                 self.judge.check_events(&mut self.cluster);

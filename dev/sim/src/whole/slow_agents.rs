@@ -27,6 +27,7 @@ use super::driver::Driver;
 use super::facts::{Facts, Nodes, has_joined, ring_of};
 use super::faults::{Fault, Planned};
 use super::goals::{Goal, Need};
+use super::judge::Judge;
 use super::mix::{SERVICE, millis, pick, seconds};
 use crate::rule::Rule;
 use crate::stack::agents::AgentFault;
@@ -198,8 +199,9 @@ impl Driver for SlowAgents {
         }
     }
 
-    fn set_calm(&mut self, is_calm: bool) {
-        self.to_fence.retain(|_| !is_calm);
+    fn before_round(&mut self, cluster: &mut Cluster, judge: &Judge) {
+        self.to_fence.retain(|_| !judge.is_calm());
+        self.waits.follow_judge(cluster, judge);
     }
 
     fn on_round(&mut self, cluster: &mut Cluster, active: &[Planned]) {
@@ -242,7 +244,7 @@ impl SlowAgents {
 
     fn follow_event(&mut self, cluster: &mut Cluster, at: usize, event: &Event) {
         let now = cluster.now();
-        self.waits.on_event(now, event);
+        self.waits.on_event(cluster, at, event);
         let state = match event {
             Event::Executor(id, Step::Requested(task)) => {
                 let task = match task {

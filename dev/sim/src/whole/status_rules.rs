@@ -176,9 +176,13 @@ fn untruth(
     }
     let is_planned =
         own.causes.is_empty() && matches!(own.kind, Kind::ResourceStopped | Kind::NotPromoted);
-    // The problem of the service that it needs may include it, or have the same cause.
-    let shares_cause =
-        |other: &Problem| is_planned || !own.causes.is_empty() && other.causes == own.causes;
+    // The problem of the service that it needs may include it, or have the same cause. A fencing
+    // that still runs is a true cause, too.
+    let is_fencing = (own.kind == Kind::NodeLost || matches!(own.causes[..], [Cause::Fencing(_)]))
+        && cluster.hosts.iter().any(|it| it.is_fencing());
+    let shares_cause = |other: &Problem| {
+        is_planned || is_fencing || !own.causes.is_empty() && other.causes == own.causes
+    };
     let follows = |it: &Obstacle| match *it {
         Obstacle::Needs(id) => {
             lists(own, id) || problems.iter().any(|it| lists(it, id) && shares_cause(it))

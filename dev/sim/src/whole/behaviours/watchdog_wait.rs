@@ -23,7 +23,7 @@ const MUST: Rule = Rule::MustAct(Behaviour::WatchdogWait);
 const MAY: Rule = Rule::MayAct(Behaviour::WatchdogWait);
 
 const NOT_RESET: Exception =
-    Exception { rule: MUST, when: "the target has stopped Pacemaker, or its sbd has a flaw" };
+    Exception { rule: MUST, when: "the target may have stopped Pacemaker, or its sbd has a flaw" };
 const UNSTEADY: Exception =
     Exception { rule: MUST, when: "the ring changes, or a member's Pacemaker does not respond" };
 
@@ -123,6 +123,7 @@ impl WatchdogWait {
         let oldest = cluster.hosts[at].fencing_attempts().iter().map(|it| it.asked).min();
         own.changes.retain(|it| oldest.is_some_and(|asked| it.after > asked));
         let has_flaw = machine.has_stopped_cleanly
+            || round.past.doubts.contains(at)
             || machine.pacemakerd.as_ref().is_some_and(|it| it.is_stopping())
             || machine.sbd.as_ref().is_some_and(|it| it.defect.is_some());
         let has_told_all =

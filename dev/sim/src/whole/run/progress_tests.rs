@@ -183,3 +183,62 @@ fn a_service_starts_when_the_fenced_node_for_whose_probe_it_waits_is_lost() {
     run.run_for(seconds(30));
     assert!(run.cluster.all().any(|at| run.cluster.runs(at, SERVICE)));
 }
+
+#[test]
+fn two_rings_without_quorum_merge_without_one_end_of_a_cut() {
+    for (side, token_ms) in [([0, 3], 1000), ([0, 3], 3000), ([0, 2], 3000)] {
+        let mut run = Run::scripted(Mix { fencing: Fencing::None, token_ms, ..Mix::plain(4) }, ());
+        run.inject(Fault::Split { side: side.into(), is_one_way: false }, seconds(20));
+        run.inject(Fault::Pair(0, 1), seconds(200));
+        run.run_for(seconds(50));
+        let quorate = run.cluster.all().filter(|at| run.cluster.is_quorate(*at));
+        assert_eq!(quorate.count(), 3, "{side:?}, {token_ms}");
+        assert_eq!(run.end(), None);
+    }
+}
+
+#[test]
+fn a_ring_with_quorum_keeps_its_end_of_a_cut() {
+    let mix = Mix { fencing: Fencing::None, votes: Votes::Ffsplit, ..Mix::plain(4) };
+    let mut run = Run::scripted(mix, ());
+    run.inject(Fault::WitnessCut(0), seconds(200));
+    run.inject(Fault::WitnessCut(3), seconds(200));
+    run.run_for(seconds(30));
+    run.inject(Fault::Split { side: [0, 3].into(), is_one_way: false }, seconds(30));
+    run.inject(Fault::Pair(0, 1), seconds(160));
+    run.run_for(seconds(100));
+    assert!(run.cluster.is_quorate(1) && !run.cluster.is_quorate(0));
+    assert_eq!(run.end(), None);
+}
+
+#[test]
+fn sbd_does_not_fence_the_last_node_that_was_stopped_in_maintenance() {
+    for fencing in [Fencing::Watchdog, Fencing::SbdDisk] {
+        for setting in [Setting::Maintenance, Setting::NodeMaintenance(0), Setting::Unmanaged] {
+            let mut run = Run::scripted(Mix { fencing, ..Mix::plain(3) }, ());
+            run.inject(Fault::Setting(setting), seconds(120));
+            run.run_for(seconds(2));
+            (1..3).for_each(|at| run.inject(Fault::PacemakerStopped(at), seconds(60)));
+            run.run_for(seconds(10));
+            run.inject(Fault::PacemakerStopped(0), seconds(400));
+            run.run_for(seconds(10));
+            assert!(run.cluster.machines[0].has_stopped_cleanly);
+            run.inject(Fault::EngineStopped(0), seconds(390));
+            run.run_for(seconds(300));
+            let hosts = run.cluster.all().filter(|at| run.cluster.runs(*at, SERVICE));
+            assert_eq!(Vec::from_iter(hosts), [0], "{fencing:?}, {setting:?}");
+            assert_eq!(run.end(), None, "{fencing:?}, {setting:?}");
+        }
+    }
+}
+
+#[test]
+fn two_nodes_that_pause_do_not_win_a_tie_against_the_healthy_two() {
+    for (delay, span) in [(0, 5), (0, 9), (3, 2), (4, 3), (2, 12)] {
+        let mut run = Run::scripted(Mix { votes: Votes::Ffsplit, ..Mix::plain(4) }, ());
+        run.inject(Fault::Pause(1), seconds(delay + span));
+        run.run_for(seconds(delay));
+        run.inject(Fault::Pause(0), seconds(span));
+        assert_eq!(run.end(), None, "{delay}, {span}");
+    }
+}

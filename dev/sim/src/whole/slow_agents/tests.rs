@@ -87,6 +87,17 @@ fn the_option_and_a_limit_make_a_recovery_wait() {
 }
 
 #[test]
+fn the_rule_finds_a_fencing_that_waits() {
+    let mut run = during_a_start_of("vm", &[("concurrent-transitions", "false")]);
+    let is_spare = |at: &usize| {
+        !run.cluster.hosts[*at].is_dc() && run.driver.running.iter().all(|it| it.at != *at)
+    };
+    let at = run.cluster.all().find(is_spare).unwrap();
+    run.inject(Fault::PowerCut(at), seconds(30));
+    assert!(run.end().unwrap().contains("fencing waits for the start of vm"));
+}
+
+#[test]
 fn a_new_dc_waits_for_a_stop_that_the_old_one_has_initiated() {
     let mut run = during_a_start_of("vm", &[]);
     let dc = run.cluster.all().find(|at| run.cluster.hosts[*at].is_dc()).unwrap();

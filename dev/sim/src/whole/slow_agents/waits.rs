@@ -1,24 +1,23 @@
 //! [`Rule::RecoveryWaits`]: when the DC must act although a slow action runs.
 
-use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use base::Time;
-use pacemaker::controld::fsm::State;
 use scheduler::held::is_stopping;
-use scheduler::summary::Item;
-use scheduler::{Input, PlanOptions};
 
-use super::{Action, RESOURCES, Task};
+use super::{Action, RESOURCES};
 use crate::rule::Rule;
-use crate::stack::power::host_of;
 use crate::stack::steps::{self, Answer, Step};
 use crate::whole::cluster::{Cluster, Event};
+use crate::whole::commands::is_unmanaged;
 use crate::whole::coverage::Exception;
-use crate::whole::facts::{Nodes, has_joined};
+use crate::whole::facts::{Nodes, can_fence, has_joined};
 use crate::whole::faults::{Fault, Planned};
+use crate::whole::goals::Goal;
+use crate::whole::judge::Judge;
 use crate::whole::mix::{SERVICE, seconds};
+use crate::whole::obstacles::{configuration, places};
 
 const fn exception(when: &'static str) -> Exception {
     Exception { rule: Rule::RecoveryWaits, when }
@@ -26,13 +25,11 @@ const fn exception(when: &'static str) -> Exception {
 
 const NEW_QUORUM: Exception = exception("the DC has had quorum for less than 5 s");
 const FROZEN: Exception = exception("Pacemaker on a member is frozen, or restarts a daemon");
-const OTHER_ACTION: Exception = exception("the DC also waits for fencing or another resource");
-const IDLE: Exception = exception("the DC is idle, so it waits for no action");
-const OWN_ACTION: Exception = exception("the service's own start or stop is slow or hangs");
+const OTHER_ACTION: Exception = exception("fencing or the agent of a third resource runs");
 const BACKOFF: Exception = exception("ten actions have failed, each within 70 s of the last");
 const STOP_FIRST: Exception = exception("a member that is to be fenced still stops a resource");
 const DEVICE: Exception =
-    exception("a device has failed since all nodes last joined, or sbd has stopped");
+    exception("a device has failed since all nodes were last calm, or sbd may have stopped");
 
 /// A DC that has gained quorum waits for more nodes, also without a slow action.
 const QUORUM_DELAY: Duration = seconds(5);
@@ -58,10 +55,36 @@ pub(super) struct Waits {
     has_device_failed: bool,
     /// The number of failed actions in a series, and the time of the last.
     failures: (u32, Time),
+    /// Two nodes that had joined one ring. The second has neither shut down nor been fenced since.
+    watched: BTreeSet<(usize, usize)>,
+    /// The nodes on which a stop has failed since their last reset.
+    failed_stops: Nodes,
+    /// The nodes whose executor has reported the crash of the service.
+    reported: Nodes,
+    is_service_owed: bool,
+    has_unwatched: bool,
+}
+
+fn is_shutting_down(cluster: &Cluster, at: usize) -> bool {
+    cluster.machines[at].pacemakerd.as_ref().is_some_and(|it| it.is_stopping())
 }
 
 impl Waits {
-    pub fn on_event(&mut self, now: Time, event: &Event) {
+    pub fn on_event(&mut self, cluster: &Cluster, at: usize, event: &Event) {
+        let now = cluster.now();
+        match event {
+            Event::Executor(id, Step::ReportsFailure(_)) if id == SERVICE => {
+                _ = self.reported.insert(at)
+            }
+            Event::Starts(id) if id == SERVICE => self.reported.clear(),
+            // The failed stop of a second copy gets no node fenced.
+            Event::StopFailed if !cluster.hosts[at].running.has_copy(SERVICE) => {
+                _ = self.failed_stops.insert(at)
+            }
+            Event::ReportsFenced(target) => self.watched.retain(|it| it.1 != *target),
+            Event::Reset(_) => _ = self.failed_stops.remove(&at),
+            _ => {}
+        }
         if let Event::Executor(_, Step::Ends(task, Answer::Failed | Answer::Rejected)) = event
             && *task != steps::Task::Check
         {
@@ -73,21 +96,38 @@ impl Waits {
         if now.since(self.failures.1) <= BACKOFF_MAX { self.failures.0 } else { 0 }
     }
 
+    pub fn follow_judge(&mut self, cluster: &Cluster, judge: &Judge) {
+        let (goal, all) = (Goal::of(SERVICE), cluster.all().collect());
+        let places = || places(cluster, judge.past(), &all, goal);
+        let can_host = |at: usize| cluster.responds(at) && !is_shutting_down(cluster, at);
+        // The judge's last round was half a second ago.
+        self.is_service_owed =
+            judge.owes(goal) && !goal.is_met(cluster, &all) && places().into_iter().any(can_host);
+        self.has_unwatched = cluster.all().any(|at| judge.past().may_be_unwatched(cluster, at));
+        if judge.is_calm() {
+            self.has_device_failed &= !cluster.all().all(|at| has_joined(cluster, at));
+            self.failed_stops.clear();
+        }
+    }
+
     pub fn follow(&mut self, cluster: &Cluster, active: &[Planned], rings: &[Nodes]) {
+        for ring in rings {
+            let joined = Vec::from_iter(ring.iter().copied().filter(|at| has_joined(cluster, *at)));
+            self.watched.extend(joined.iter().flat_map(|a| joined.iter().map(|b| (*a, *b))));
+        }
+        self.watched.retain(|(by, at)| {
+            cluster.hosts[*by].controller().is_some()
+                && !cluster.machines[*at].has_stopped_cleanly
+                && !is_shutting_down(cluster, *at)
+        });
+        self.reported.retain(|at| !cluster.runs(*at, SERVICE));
         self.quorate.retain(|at, _| cluster.is_quorate(*at));
         for at in cluster.all().filter(|at| cluster.is_quorate(*at)) {
             self.quorate.entry(at).or_insert(cluster.now());
         }
-        let is_whole = rings.iter().any(|it| it.len() == cluster.hosts.len())
-            && cluster.all().all(|at| has_joined(cluster, at))
-            && cluster
-                .hosts
-                .iter()
-                .any(|it| it.controller().is_some_and(|it| it.state() == State::Idle));
-        self.has_device_failed = self.has_device_failed && !is_whole
-            || active
-                .iter()
-                .any(|it| matches!(it.fault, Fault::DevicesFail(_) | Fault::DevicesHang(_)));
+        self.has_device_failed |= active
+            .iter()
+            .any(|it| matches!(it.fault, Fault::DevicesFail(_) | Fault::DevicesHang(_)));
     }
 
     /// Checks a ring in which this slow action runs.
@@ -100,55 +140,59 @@ impl Waits {
         }
     }
 
+    /// The nodes that this DC must fence.
+    fn targets(&self, cluster: &Cluster, ring: &Nodes, dc: usize) -> Nodes {
+        let is_due = |at: &usize| match ring.contains(at) {
+            true => self.failed_stops.contains(at),
+            false => self.watched.contains(&(dc, *at)),
+        };
+        let is_managed = |at: &usize| !is_unmanaged(configuration(cluster, dc), SERVICE, *at);
+        cluster
+            .all()
+            .filter(is_due)
+            .filter(is_managed)
+            .filter(|at| can_fence(cluster, ring, *at))
+            .collect()
+    }
+
     fn due(&self, cluster: &Cluster, ring: &Nodes) -> Option<Due> {
         let now = cluster.now();
-        let dc = ring.iter().map(|at| &cluster.hosts[*at]).find(|it| it.is_dc())?;
-        let (state, transition) = dc.controller().map(|it| (it.state(), it.transition()))?;
-        let cib = Arc::new(dc.document()?.clone());
-        let input =
-            Input { now: dc.clock.at(now).unix_seconds, ..Input::default() }.in_cluster(&cib);
-        let plan = scheduler::schedule(&cib, PlanOptions { input, ..PlanOptions::default() });
-        let targets = Vec::from_iter(plan.changes.iter().filter_map(|it| match it {
-            Item::Node { task, node, .. } if task.starts_with("Fence") => Some(host_of(node)),
-            _ => None,
-        }));
-        let recovers = |it: &Item| matches!(it, Item::Rsc(it) if it.rsc == SERVICE && !it.blocked);
-        let (what, mut excuses) = if !targets.is_empty() {
-            let members = || targets.iter().flatten().filter(|at| ring.contains(at));
+        let hosts = || ring.iter().map(|at| &cluster.hosts[*at]);
+        let dc = hosts().find(|it| it.is_dc())?.at;
+        let quorate_since = *self.quorate.get(&dc)?;
+        let calls =
+            || hosts().flat_map(|it| it.agent_calls().map(|it| it.1).chain(it.faulty_calls()));
+        let is_fencing = hosts().any(|it| it.is_fencing());
+        let targets = self.targets(cluster, ring, dc);
+        let is_noticed = |at: &usize| {
+            self.reported.contains(at) || !cluster.hosts[*at].running.crashed().contains(SERVICE)
+        };
+        let (what, has_begun, mut excuses) = if !targets.is_empty() {
             let has_stop = |at: &usize| {
                 cluster.hosts[*at].agent_calls().any(|(_, call)| is_stopping(&call.action))
             };
             // A member is fenced after its stops, and the DC after the other members.
-            let awaits_stop = members().count() == targets.len() && members().any(has_stop);
-            let is_unwatched =
-                |at: &usize| cluster.machines.get(*at).is_some_and(|it| it.has_stopped_cleanly);
-            let has_failed = self.has_device_failed
-                || cluster.mix.has_sbd() && targets.iter().flatten().any(is_unwatched);
-            ("fencing", vec![(STOP_FIRST, awaits_stop), (DEVICE, has_failed)])
-        } else if plan.changes.iter().any(recovers) {
-            // A new DC awaits the actions of an earlier one, but does not list them.
-            let is_busy = ring.iter().flat_map(|at| cluster.hosts[*at].faulty_calls()).any(|it| {
-                it.resource == SERVICE && Task::ALL.iter().any(|task| task.name() == it.action)
-            });
-            (SERVICE, vec![(OWN_ACTION, is_busy)])
+            let awaits_stop = targets.is_subset(ring) && targets.iter().any(has_stop);
+            ("fencing", is_fencing, vec![(STOP_FIRST, awaits_stop)])
+        } else if self.is_service_owed && ring.iter().all(is_noticed) {
+            (SERVICE, calls().any(|it| it.resource == SERVICE), Vec::new())
         } else {
             return None;
         };
         let works = |at: &usize| {
-            cluster.responds(*at) && cluster.hosts[*at].controller().is_some()
+            cluster.responds(*at)
+                && !cluster.hangs(*at)
+                && cluster.hosts[*at].controller().is_some()
                 || cluster.machines[*at].has_stopped_cleanly
         };
-        let awaited =
-            Vec::from_iter(transition.into_iter().flat_map(|it| it.1).map(|it| it.resource()));
-        let is_slow = |id: &Option<&str>| id.is_some_and(|id| RESOURCES.contains(&id));
-        // Fencing belongs to no resource.
-        let has_begun = awaited.contains(&targets.is_empty().then_some(SERVICE));
+        let has_other = is_fencing || calls().any(|it| !RESOURCES.contains(&it.resource.as_str()));
+        let may_fence = !targets.is_empty() || ring.len() < cluster.mix.nodes;
         excuses.extend([
-            (OTHER_ACTION, !has_begun && !awaited.iter().all(is_slow)),
-            (NEW_QUORUM, self.quorate.get(&dc.at).is_some_and(|it| now.since(*it) < QUORUM_DELAY)),
+            (OTHER_ACTION, !has_begun && has_other),
+            (DEVICE, may_fence && (self.has_device_failed || self.has_unwatched)),
+            (NEW_QUORUM, now.since(quorate_since) < QUORUM_DELAY),
             (FROZEN, !ring.iter().all(works)),
-            (IDLE, state == State::Idle),
-            (BACKOFF, state == State::PolicyEngine && self.recent_failures(now) >= ATTEMPTS),
+            (BACKOFF, self.recent_failures(now) >= ATTEMPTS),
         ]);
         Some(Due { what, has_begun, excuses })
     }
