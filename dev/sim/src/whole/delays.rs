@@ -23,6 +23,8 @@ const JOIN_DELAY: Duration = seconds(300);
 const STALL_TIME: Duration = seconds(180);
 /// `stonith-timeout`, and the fencer's margin of 20 %.
 const DEVICE_TIMEOUT: Duration = seconds(72);
+/// The DC waits up to this long before it repeats an action that keeps failing.
+const BACKOFF_MAX: Duration = seconds(60);
 /// After too many failures, the DC retries fencing at intervals that double, up to this one.
 const RETRY_MAX: Duration = seconds(900);
 
@@ -80,6 +82,7 @@ impl Past {
                 let takes = match *fault {
                     AgentFault::Slow(span) => span,
                     AgentFault::Hangs => ACTION_TIMEOUT,
+                    AgentFault::Fails if goal.is_none() => BACKOFF_MAX,
                     AgentFault::Fails => seconds(1),
                 };
                 if goal.is_none_or(|it| it.is_ordered_with(&cluster.mix, resource)) {

@@ -143,7 +143,10 @@ impl Exclusion {
     fn check_leave(&mut self, cluster: &mut Cluster, round: &Round<'_>) {
         let (now, owed) = (cluster.now(), self.owed.take());
         let Some(node) = self.only_sick else { return };
-        if has_left(cluster, node) {
+        // An earlier outage has made the others fence the node, and a slow device still acts.
+        let is_fenced =
+            owed.is_none() && cluster.hosts.iter().any(|it| it.targets().contains(&node));
+        if is_fenced || has_left(cluster, node) {
             self.only_sick = None;
             return;
         }
