@@ -38,10 +38,9 @@ pub(super) use self::rules::{keeps_off, may_end_standby, stays_broken};
 use self::terminal::{Terminal, Then};
 use super::cluster::{Cause, Cluster, Event};
 use super::coverage::Rare;
-use super::driver::Driver;
+use super::driver::{Driver, Judged};
 use super::facts::{Nodes, has_joined};
 use super::faults::Planned;
-use super::judge::Judge;
 use super::mix::pick;
 use super::watch::Watch;
 
@@ -210,8 +209,8 @@ impl Driver for CibJobs {
         self.rules.on_fault(planned);
     }
 
-    fn before_round(&mut self, _cluster: &mut Cluster, judge: &Judge) {
-        self.rules.set_calm(judge.is_calm());
+    fn before_round(&mut self, _cluster: &mut Cluster, judged: &Judged) {
+        self.rules.set_calm(judged.is_calm);
     }
 
     fn on_round(&mut self, cluster: &mut Cluster, active: &[Planned]) {

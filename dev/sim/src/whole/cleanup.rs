@@ -6,8 +6,7 @@ use base::Time;
 use xml::Element;
 
 use super::cluster::Cluster;
-use super::facts::{has_joined, ring_of};
-use super::obstacles::configuration;
+use super::facts::{configuration, has_joined, ring_of};
 use super::past::Past;
 use crate::stack::admin;
 

@@ -7,7 +7,17 @@ use rand::rngs::StdRng;
 use super::cluster::Cluster;
 use super::faults::Planned;
 use super::goals::Goal;
-use super::judge::Judge;
+use super::nodes::Nodes;
+
+/// What the judge has found in its last round.
+pub(super) struct Judged {
+    /// A ring has dealt with all faults so far.
+    pub is_calm: bool,
+    /// The nodes that could run the first service, if it is down although nothing prevents it.
+    pub owing: Nodes,
+    /// The nodes must not rely on the sbd of one of them.
+    pub has_unwatched: bool,
+}
 
 /// Runs the cores of some kinds of jobs, and checks their rules. It pushes `Event::JobActs` before a
 /// step that may stop a service.
@@ -35,7 +45,7 @@ pub(super) trait Driver {
     fn on_fault(&mut self, _planned: &Planned) {}
 
     /// Called before the `on_round` of any driver.
-    fn before_round(&mut self, _cluster: &mut Cluster, _judge: &Judge) {}
+    fn before_round(&mut self, _cluster: &mut Cluster, _judged: &Judged) {}
 
     /// Called twice in each second, and when a fault starts or ends.
     fn on_round(&mut self, _cluster: &mut Cluster, _active: &[Planned]) {}
@@ -77,9 +87,9 @@ impl<A: Driver, B: Driver> Driver for (A, B) {
         self.1.on_fault(planned);
     }
 
-    fn before_round(&mut self, cluster: &mut Cluster, judge: &Judge) {
-        self.0.before_round(cluster, judge);
-        self.1.before_round(cluster, judge);
+    fn before_round(&mut self, cluster: &mut Cluster, judged: &Judged) {
+        self.0.before_round(cluster, judged);
+        self.1.before_round(cluster, judged);
     }
 
     fn on_round(&mut self, cluster: &mut Cluster, active: &[Planned]) {

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use pacemaker::controld::fsm::State;
+use xml::Element;
 
 use super::cluster::Cluster;
 use super::mix::{Fencing, Votes, millis};
@@ -12,6 +13,10 @@ use crate::node::Seen;
 /// The members that a node's engine has.
 pub(super) fn ring_of(cluster: &Cluster, at: usize) -> Nodes {
     cluster.engine(at).into_iter().flat_map(|it| it.members()).map(|id| id.0 as usize - 1).collect()
+}
+
+pub(super) fn configuration(cluster: &Cluster, at: usize) -> &Element {
+    cluster.hosts[at].document().unwrap_or(&cluster.hosts[at].disk)
 }
 
 pub(super) fn has_joined(cluster: &Cluster, at: usize) -> bool {

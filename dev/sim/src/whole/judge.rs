@@ -16,12 +16,15 @@ use super::cluster::{Cause, Cluster, Event};
 use super::commands::is_unmanaged;
 use super::coverage::{Exception, Rare};
 use super::delays::{limit, recovery_time};
-use super::facts::{Claim, Facts, Nodes, claim, has_joined, membership_time, names, ring_of};
+use super::driver::Judged;
+use super::facts::{
+    Claim, Facts, Nodes, claim, configuration, has_joined, membership_time, names, ring_of,
+};
 use super::faults::{Fault, Planned};
 use super::fencing::{FencingRules, unheard};
 use super::goals::{Goal, Need};
 use super::mix::{FOLLOWER, Fencing, NoQuorum, SERVICE, Votes, millis, seconds};
-use super::obstacles::configuration;
+use super::obstacles::places;
 use super::past::Past;
 use super::witness::State as WitnessState;
 use crate::rule::Rule;
@@ -239,9 +242,15 @@ impl Judge {
         !is_harmless
     }
 
-    /// Whether a goal is missed although nothing prevents it.
-    pub fn owes(&self, goal: Goal) -> bool {
-        self.availability.owes_goal(goal)
+    pub fn judged(&self, cluster: &Cluster) -> Judged {
+        let (goal, all) = (Goal::of(SERVICE), cluster.all().collect());
+        // The last round was half a second ago.
+        let is_owed = self.availability.owes_goal(goal) && !goal.is_met(cluster, &all);
+        Judged {
+            is_calm: self.is_calm(),
+            owing: if is_owed { places(cluster, &self.past, &all, goal) } else { Nodes::new() },
+            has_unwatched: cluster.all().any(|at| self.past.may_be_unwatched(cluster, at)),
+        }
     }
 
     pub fn check_events(&mut self, cluster: &mut Cluster) {

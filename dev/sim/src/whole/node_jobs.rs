@@ -26,9 +26,8 @@ use self::rules::Rules;
 use self::terminal::Terminal;
 use super::cluster::{Cluster, Event};
 use super::coverage::Rare;
-use super::driver::Driver;
+use super::driver::{Driver, Judged};
 use super::faults::{Fault, Planned};
-use super::judge::Judge;
 use super::mix::{Older, millis, pick};
 
 /// What all nodes have in common.
@@ -119,7 +118,7 @@ impl Driver for NodeJobs {
     }
 
     /// The rules of another driver count the votes, too.
-    fn before_round(&mut self, cluster: &mut Cluster, _judge: &Judge) {
+    fn before_round(&mut self, cluster: &mut Cluster, _judged: &Judged) {
         engines::follow(cluster, &mut self.members);
     }
 

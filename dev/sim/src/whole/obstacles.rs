@@ -7,7 +7,7 @@ use super::cib_jobs::{keeps_off, may_end_standby, stays_broken};
 use super::cluster::Cluster;
 use super::commands::{Setting, is_unmanaged};
 use super::coverage::Exception;
-use super::facts::{Nodes, can_fence, ring_of, surely_keep_quorum};
+use super::facts::{Nodes, can_fence, configuration, ring_of, surely_keep_quorum};
 use super::goals::{Goal, Need};
 use super::mix::{BOUND, Fencing, SERVICE};
 use super::past::Past;
@@ -70,10 +70,6 @@ impl Obstacle {
         };
         Some(Exception { rule: Rule::ServiceDown, when })
     }
-}
-
-pub(super) fn configuration(cluster: &Cluster, at: usize) -> &Element {
-    cluster.hosts[at].document().unwrap_or(&cluster.hosts[at].disk)
 }
 
 /// Any member's CIB may be the one that the partition uses.

@@ -4,10 +4,9 @@ use std::collections::BTreeSet;
 
 use super::cluster::{Cluster, Event};
 use super::commands::{Setting, is_unmanaged};
-use super::facts::{Nodes, has_joined, ring_of};
+use super::facts::{Nodes, configuration, has_joined, ring_of};
 use super::faults::Fault;
 use super::mix::SERVICE;
-use super::obstacles::configuration;
 
 /// Whose probes the cluster must still have.
 #[derive(Default)]

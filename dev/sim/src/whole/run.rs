@@ -406,7 +406,8 @@ impl<D: Driver> Run<D> {
                 self.cluster.all().for_each(|at| self.cluster.run_units(at));
                 self.driver.on_event(&mut self.cluster);
                 self.judge.check_events(&mut self.cluster);
-                self.driver.before_round(&mut self.cluster, &self.judge);
+                let judged = self.judge.judged(&self.cluster);
+                self.driver.before_round(&mut self.cluster, &judged);
                 self.driver.on_round(&mut self.cluster, &self.active);
                 self.driver.on_event(&mut self.cluster);
                 self.judge.check_events(&mut self.cluster);

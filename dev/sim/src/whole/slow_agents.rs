@@ -23,11 +23,10 @@ use self::waits::Waits;
 use super::cluster::{Cluster, Event};
 use super::commands::{has_failed_stop, is_unmanaged};
 use super::coverage::{Exception, Rare};
-use super::driver::Driver;
+use super::driver::{Driver, Judged};
 use super::facts::{Facts, Nodes, has_joined, ring_of};
 use super::faults::{Fault, Planned};
 use super::goals::{Goal, Need};
-use super::judge::Judge;
 use super::mix::{SERVICE, millis, pick, seconds};
 use crate::rule::Rule;
 use crate::stack::agents::AgentFault;
@@ -199,9 +198,9 @@ impl Driver for SlowAgents {
         }
     }
 
-    fn before_round(&mut self, cluster: &mut Cluster, judge: &Judge) {
-        self.to_fence.retain(|_| !judge.is_calm());
-        self.waits.follow_judge(cluster, judge);
+    fn before_round(&mut self, cluster: &mut Cluster, judged: &Judged) {
+        self.to_fence.retain(|_| !judged.is_calm);
+        self.waits.follow_judge(cluster, judged);
     }
 
     fn on_round(&mut self, cluster: &mut Cluster, active: &[Planned]) {

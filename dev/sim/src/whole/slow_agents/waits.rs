@@ -12,12 +12,10 @@ use crate::stack::steps::{self, Answer, Step};
 use crate::whole::cluster::{Cluster, Event};
 use crate::whole::commands::is_unmanaged;
 use crate::whole::coverage::Exception;
-use crate::whole::facts::{Nodes, can_fence, has_joined};
+use crate::whole::driver::Judged;
+use crate::whole::facts::{Nodes, can_fence, configuration, has_joined};
 use crate::whole::faults::{Fault, Planned};
-use crate::whole::goals::Goal;
-use crate::whole::judge::Judge;
 use crate::whole::mix::{SERVICE, seconds};
-use crate::whole::obstacles::{configuration, places};
 
 const fn exception(when: &'static str) -> Exception {
     Exception { rule: Rule::RecoveryWaits, when }
@@ -96,15 +94,11 @@ impl Waits {
         if now.since(self.failures.1) <= BACKOFF_MAX { self.failures.0 } else { 0 }
     }
 
-    pub fn follow_judge(&mut self, cluster: &Cluster, judge: &Judge) {
-        let (goal, all) = (Goal::of(SERVICE), cluster.all().collect());
-        let places = || places(cluster, judge.past(), &all, goal);
-        let can_host = |at: usize| cluster.responds(at) && !is_shutting_down(cluster, at);
-        // The judge's last round was half a second ago.
-        self.is_service_owed =
-            judge.owes(goal) && !goal.is_met(cluster, &all) && places().into_iter().any(can_host);
-        self.has_unwatched = cluster.all().any(|at| judge.past().may_be_unwatched(cluster, at));
-        if judge.is_calm() {
+    pub fn follow_judge(&mut self, cluster: &Cluster, judged: &Judged) {
+        let can_host = |at: &usize| cluster.responds(*at) && !is_shutting_down(cluster, *at);
+        self.is_service_owed = judged.owing.iter().any(can_host);
+        self.has_unwatched = judged.has_unwatched;
+        if judged.is_calm {
             self.has_device_failed &= !cluster.all().all(|at| has_joined(cluster, at));
             self.failed_stops.clear();
         }
