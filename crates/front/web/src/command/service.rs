@@ -108,13 +108,16 @@ fn listen(cluster_uid: u32) -> io::Result<UnixListener> {
     if let Some(folder) = path.parent() {
         fs::DirBuilder::new().recursive(true).mode(0o755).create(folder)?;
     }
+    // The server connects as soon as the socket has its name, so the owner must be set before that.
+    let new = path.with_extension("new");
     // If a stale socket cannot be removed, `bind` reports the error.
-    let _ = fs::remove_file(path);
+    let _ = fs::remove_file(&new);
     let previous = umask(Mode::from_raw_mode(0o177));
-    let listener = UnixListener::bind(path);
+    let listener = UnixListener::bind(&new);
     umask(previous);
     let listener = listener?;
-    chown(path, Some(cluster_uid), None)?;
+    chown(&new, Some(cluster_uid), None)?;
+    fs::rename(&new, path)?;
     Ok(listener)
 }
 
