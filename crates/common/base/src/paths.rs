@@ -126,6 +126,8 @@ host_paths! {
     SECOND_KEY = "/var/lib/corosync/quorate-second-key";
     /// The stopped nodes that sbd would not reset. Only root can write to this folder.
     LEFT_ACTIVE = "/var/lib/corosync/quorate-left-active";
+    /// Exists from a stop of Pacemaker that has left resources active until its next start.
+    STOP_WARNING = "/run/quorate-stop-warning";
     /// Corosync's process id.
     COROSYNC_PID = "/run/corosync.pid";
     /// What this host sends to its peers if the engine dies.

@@ -3,9 +3,11 @@
 //! The fencer acts on these rules, and the tools use them to say what the fencer would do.
 
 mod hosts;
+pub mod left_active;
 mod levels;
 mod parameters;
 pub mod sbd_flaw;
+pub mod stop_warning;
 pub mod watchdog;
 
 pub use hosts::{host_map, is_host_name, is_map_value, targets};

@@ -20,7 +20,7 @@ use crate::nodes::Peer;
 use crate::published::Published;
 use crate::question::{Answer, Question};
 use crate::service::{Input, Output, Secrets, Service, State, Task};
-use crate::{earlier, install};
+use crate::{earlier, install, stop_warnings};
 
 /// How often to look for the results of threads, and for changed files.
 const BUSY_INTERVAL: Duration = Duration::from_millis(10);
@@ -57,6 +57,13 @@ pub fn run(host: &'static dyn Host) -> Result<(), Error> {
         Daemon { host, group, service, shares, results, threads: 0, published, has_left: false };
     daemon.perform()?;
     let earlier = earlier::serve(host)?;
+    std::thread::spawn(|| {
+        if let Err(error) = stop_warnings::listen() {
+            eprintln!(
+                "cannot hear the fencers any more ({error}); check `systemctl status corosync`"
+            );
+        }
+    });
     // The witness's client needs no key, and the node may depend on its vote.
     group::check_key().unwrap_or_else(|why| eprintln!("{why}"));
     base::systemd::notify_ready();

@@ -22,6 +22,7 @@ mod question;
 pub mod sbd;
 pub mod service;
 pub mod stop;
+mod stop_warnings;
 pub mod voter;
 mod watch;
 

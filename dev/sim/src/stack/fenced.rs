@@ -6,7 +6,9 @@ use std::time::Duration;
 
 use agents::exit_status::Ended;
 use base::Time;
+use cib::fencing::left_active::LeftActive;
 use cib::fencing::sbd_flaw;
+use cib::fencing::stop_warning::StopWarning;
 use cib::fencing::watchdog::{Sbd, SbdTimeout};
 use pacemaker::cluster::cib_link::CibLink;
 use pacemaker::cluster::group::{Event as GroupEvent, Group};
@@ -14,7 +16,6 @@ use pacemaker::cluster::message::Kind;
 use pacemaker::cluster::peers::Change;
 use pacemaker::fenced::config;
 use pacemaker::fenced::core::{Core, Input, Output};
-use pacemaker::fenced::left_active::LeftActive;
 use pacemaker::fenced::sbd_check::{self, Check, Facts};
 use pacemaker::fenced::watchdog::Settings;
 use pacemaker_client::cib::calls::{Calls, read_event};
@@ -39,6 +40,8 @@ pub(crate) struct FencedSide {
     /// `None` without sbd.
     sbd_check: Option<Check>,
     inspects_sbd: bool,
+    /// The members without a fencer whose warning it has received.
+    warned_by: Vec<StopWarning>,
     /// What its messages have shown: the pending operations, and those with a result.
     attempts: Vec<Attempt>,
     results: Vec<(Attempt, Time, bool)>,
@@ -126,11 +129,26 @@ impl Host {
         self.fenced().map(|side| std::mem::take(&mut side.results)).unwrap_or_default()
     }
 
+    /// Whether the fencer has not yet received exactly these warnings.
+    pub(crate) fn lacks_warnings(&self, all: &[StopWarning]) -> bool {
+        self.fenced_side().is_some_and(|side| side.warned_by != all)
+    }
+
+    pub(crate) fn on_stop_warnings(&mut self, env: &mut Env<'_>, all: Vec<StopWarning>) {
+        self.fenced().into_iter().for_each(|side| side.warned_by = all.clone());
+        all.into_iter().for_each(|it| self.fenced_input(env, Input::Warned(it)));
+    }
+
+    pub(crate) fn runs_fencer(&self) -> bool {
+        self.fenced_side().is_some()
+    }
+
     pub(crate) fn fencers_changed(&self) -> Option<Time> {
         self.fenced_side().map(|side| side.group_changed)
     }
 
     pub(crate) fn start_fenced(&mut self, env: &mut Env<'_>, group: Group, pid: u32) {
+        self.stop_warning = None;
         let core = Core::new(&self.name, env.random.random()).with_incarnation(self.fresh_id());
         let core = core.with_left_active(LeftActive::parse(&self.left_active));
         let core = self.sbd.clone().into_iter().fold(core, Core::with_sbd);
@@ -142,6 +160,7 @@ impl Host {
             last_request: 0,
             sbd_check: matches!(self.sbd, Some(Sbd::Runs(_))).then(|| Check::new(&self.name)),
             inspects_sbd: false,
+            warned_by: Vec::new(),
             attempts: Vec::new(),
             results: Vec::new(),
             group_changed: env.now,
@@ -267,7 +286,10 @@ impl Host {
             let cib = self.document().cloned().map(Arc::new);
             let nodes = cib.iter().flat_map(sbd_check::nodes_with_unmanaged_resources).collect();
             self.fenced_input(env, Input::Exits(nodes));
-            if let Some(flaw) = sbd_check::flaw_at_shutdown(cib.as_ref(), &self.name) {
+            let flaw = sbd_check::flaw_at_shutdown(cib.as_ref(), &self.name);
+            self.stop_warning =
+                Some(StopWarning { node: self.name.clone(), may_leave_active: flaw.is_some() });
+            if let Some(flaw) = flaw {
                 self.fenced_input(env, Input::SbdChecked(Some(flaw)));
             }
         }
@@ -435,6 +457,8 @@ impl Host {
             self.fenced_reads_watchdog(env, settings, &sbd);
         }
         let config = config::read(&cib, &self.name, clock);
+        self.stop_warning =
+            self.sbd_check().is_some().then(|| sbd_check::stop_warning(&cib, &config, &self.name));
         self.fenced_input(env, Input::Configured(config));
     }
 

@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use agents::Call;
 use base::{Now, Time};
+use cib::fencing::stop_warning::StopWarning;
 use cib::fencing::watchdog::Sbd;
 use pacemaker::based::core::{Based, Input as BasedInput, NewClient, Output as BasedOutput};
 use pacemaker::cluster::group::{Address, Event as GroupEvent, Group};
@@ -191,6 +192,8 @@ pub(crate) struct Host {
     pub(crate) synced_last_quorum: Option<LastQuorum>,
     /// The fencer's file of the nodes that have left resources active.
     pub(crate) left_active: String,
+    /// What the fencer warns of, or the file in `/run` with its last warning.
+    pub(crate) stop_warning: Option<StopWarning>,
     /// Without it, jobs are stored as alerts.
     pub(crate) finishes_jobs: bool,
     /// `None` if the run does not model sbd.
@@ -255,6 +258,7 @@ impl Host {
             disk_busy_until: Time::ZERO,
             synced_last_quorum: None,
             left_active: String::new(),
+            stop_warning: None,
             finishes_jobs: false,
             sbd: None,
             minority_may_have_quorum: false,
@@ -422,6 +426,7 @@ impl Host {
 
     /// Cuts the power. Pending disk writes are lost.
     pub(crate) fn crash(&mut self) {
+        self.stop_warning = None;
         self.running = Running::default();
         self.journal.was_reset = true;
         self.end_daemons();

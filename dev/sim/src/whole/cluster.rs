@@ -1,6 +1,7 @@
 //! The event loop, which connects the parts of each node. `units` starts and ends them.
 
 pub(super) mod death;
+mod stop_warnings;
 mod units;
 #[cfg(test)]
 mod wrap_tests;
@@ -248,6 +249,9 @@ impl Cluster {
     /// Handles one event, or lets the engines run until the next. Returns false at `until`.
     pub fn step(&mut self, until: Time) -> bool {
         self.all().for_each(|at| self.pass_engine_events(at));
+        if self.mix.has_sbd() {
+            self.all().for_each(|at| stop_warnings::deliver(self, at));
+        }
         let (now, next) = (self.now(), self.next_event());
         if std::mem::take(&mut self.has_driver_event) {
             return true;

@@ -22,10 +22,9 @@ const LOSES_QUORUM: Exception =
 const MAY_LOSE: Exception = healthy("the network is cut, and the healthy nodes are not a majority");
 const IGNORES_QUORUM: Exception = healthy("with `no-quorum-policy=ignore`, the network is cut");
 
-/// To the other nodes, that is the same as a power cut while they were down.
+/// To the other nodes, that is the same as a power cut while they were off.
 pub(super) const fn unheard(rule: Rule) -> Exception {
-    let when =
-        "sbd was stopped next to running resources, and no other node can know or expect that";
+    let when = "sbd was stopped in a maintenance that had no quorum, or outdated nodes may fence";
     Exception { rule, when }
 }
 

@@ -193,8 +193,11 @@ fn blocks(cluster: &Cluster, past: &Past, nodes: &Nodes, goal: Goal, at: usize) 
     // others keep quorum without it.
     let others = Nodes::from_iter(nodes.iter().copied().filter(|it| *it != at));
     let is_needed_dc = || cluster.hosts[at].is_dc() && !surely_keep_quorum(cluster, &others);
-    // If it has missed the join, the stop of its instance blocks the whole clone.
-    let blocks_clone = matches!(goal, Goal::Instance(_)) && cluster.runs(at, CLONED);
+    // A member that has missed the join is pending. As in Pacemaker 2.1.5, the scheduler plans the
+    // stop of its instance, which cannot run and blocks the starts of the others.
+    let blocks_clone = matches!(goal, Goal::Instance(_))
+        && cluster.runs(at, CLONED)
+        && past.missed_join.contains(&at);
     if hangs
         && (past.may_host(goal, at)
             || blocks_clone

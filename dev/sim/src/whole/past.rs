@@ -6,10 +6,11 @@ use std::time::Duration;
 use base::Time;
 
 use super::cluster::{Cluster, Event};
-use super::facts::{Nodes, can_fence, has_joined, ring_of};
+use super::commands::is_unmanaged;
+use super::facts::{Nodes, can_fence, configuration, has_joined, ring_of};
 use super::faults::Fault;
 use super::goals::Goal;
-use super::mix::FAILURE_TIMEOUT;
+use super::mix::{FAILURE_TIMEOUT, NoQuorum, Older, SERVICE};
 use super::records::{Doubts, Probes, knows_maintenance};
 use crate::stack::agents::AgentFault;
 use crate::stack::steps::Step;
@@ -31,8 +32,13 @@ pub(super) struct Past {
     /// Those of them on which the stop has left resources running. Without a monitor, the cluster
     /// cannot know that one of these has crashed.
     pub left_active: Nodes,
-    /// Those of them whose stop no other fencer could hear of, or expect because of its CIB.
+    /// Those of them whose stop no other fencer could hear of or expect, because the administrator
+    /// has done without a common majority.
     pub unheard: Nodes,
+    /// The nodes that have had quorum since their resources became unmanaged.
+    announced: Nodes,
+    /// The members that hang, and have done so while others joined the DC.
+    pub missed_join: Nodes,
     /// The resources whose failure on a node was reported, and that have not started there since.
     pub unrecovered: BTreeSet<(usize, String)>,
     pub probes: Probes,
@@ -50,6 +56,12 @@ pub(super) struct Past {
 
 fn key(goal: Goal) -> (&'static str, bool) {
     (goal.id(), goal == Goal::Promoted)
+}
+
+/// Whether nodes may fence although none of them was in the last ring with quorum, or could store
+/// what it heard there without Pacemaker.
+fn lets_outdated_nodes_fence(cluster: &Cluster) -> bool {
+    cluster.mix.no_quorum == NoQuorum::Ignore || cluster.mix.older != Older::None
 }
 
 impl Past {
@@ -99,13 +111,19 @@ impl Past {
         self.stopped.retain(|at| *at < cluster.mix.nodes);
         self.left_active.retain(|at| self.stopped.contains(at));
         for at in cluster.all() {
+            if !is_unmanaged(configuration(cluster, at), SERVICE, at) {
+                self.announced.remove(&at);
+            } else if cluster.responds(at) && cluster.is_quorate(at) {
+                self.announced.insert(at);
+            }
             let running = &cluster.hosts[at].running;
             let is_left = cluster.machines[at].has_stopped_cleanly
                 && !(running.resources().is_empty() && running.crashed().is_empty());
             if is_left && self.left_active.insert(at) {
                 let is_heard = ring_of(cluster, at).iter().any(|it| cluster.responds(*it));
                 let is_expected = cluster.all().all(|it| knows_maintenance(cluster, it, at));
-                self.unheard.extend((!is_heard && !is_expected).then_some(at));
+                let is_chosen = !self.announced.contains(&at) || lets_outdated_nodes_fence(cluster);
+                self.unheard.extend((!is_heard && !is_expected && is_chosen).then_some(at));
             }
         }
         self.unheard.retain(|at| self.left_active.contains(at));
@@ -114,9 +132,13 @@ impl Past {
             let hosted = Vec::from_iter(goals.iter().filter(|it| self.may_host(**it, at)));
             self.locks.extend(hosted.into_iter().map(|it| (*it, at)));
         }
+        self.missed_join.retain(|at| cluster.hangs(*at));
         for (at, host) in cluster.hosts.iter().enumerate() {
             if cluster.hangs(at) {
                 for member in ring_of(cluster, at) {
+                    if member != at && cluster.responds(member) && !has_joined(cluster, member) {
+                        self.missed_join.insert(at);
+                    }
                     self.slowness.entry(member).or_default().hung.insert(at);
                 }
                 self.interrupted.insert(at, now);

@@ -104,11 +104,16 @@ impl Doubts {
                 && knows_maintenance(cluster, holder, at);
             let has_left_first = cluster.machines[holder].has_stopped_cleanly
                 && is_unmanaged(configuration(cluster, holder), SERVICE, at);
-            let are_together = ring_of(cluster, holder).contains(&at)
-                && [holder, at].into_iter().all(|it| has_joined(cluster, it));
+            let is_member = ring_of(cluster, holder).contains(&at);
+            let is_warned = is_member
+                && !cluster.hosts[holder].runs_fencer()
+                && cluster.responds(at)
+                && is_unmanaged(configuration(cluster, at), SERVICE, at);
+            let are_together =
+                is_member && [holder, at].into_iter().all(|it| has_joined(cluster, it));
             if are_together {
                 self.holders.remove(&(holder, at));
-            } else if holder != at && (may_have_missed || has_left_first) {
+            } else if holder != at && (may_have_missed || has_left_first || is_warned) {
                 self.holders.insert((holder, at));
             }
         }

@@ -114,15 +114,20 @@ pub struct Wire {
     rings: Option<Vec<Vec<NodeId>>>,
 }
 
+/// Repeats a call while the engine is busy, as it is until a new ring has formed.
+pub(crate) fn patiently<T>(mut call: impl FnMut() -> Result<T, CsError>) -> Result<T, CsError> {
+    retry(TRIES, PAUSE, || {
+        qb::progress::step();
+        call()
+    })
+}
+
 impl Wire {
     /// Connects to corosync. `group` is the CPG group's name (`attrd`, `cib`, …). With `autoreap`,
     /// this group is the only source of membership, and peers that leave it are removed from the
     /// peer cache.
     pub fn connect(group: &str, autoreap: bool) -> Result<(Wire, Group), CsError> {
-        let mut cpg = retry(TRIES, PAUSE, || {
-            qb::progress::step();
-            Cpg::connect()
-        })?;
+        let mut cpg = patiently(Cpg::connect)?;
         let node = cpg.local_get()?;
         let list = NodeList::read().unwrap_or_default();
         let own_name = list.names.get(&node).cloned().unwrap_or_else(host_name);
@@ -148,10 +153,7 @@ impl Wire {
     pub fn join(&mut self) -> Result<(), CsError> {
         let flags = if self.rings.is_some() { cpg::DELIVER_INITIAL_TOTEM_CONF } else { 0 };
         let (cpg, name) = (&mut self.cpg, &self.name);
-        retry(TRIES, PAUSE, || {
-            qb::progress::step();
-            cpg.join(name, flags)
-        })
+        patiently(|| cpg.join(name, flags))
     }
 
     pub fn leave(&mut self) {

@@ -81,6 +81,7 @@ pub enum Input<'a> {
     SbdChecked(Option<cib::fencing::sbd_flaw::Flaw>),
     /// This fencer exits next. These nodes have active resources that the cluster does not manage.
     Exits(Vec<String>),
+    Warned(cib::fencing::stop_warning::StopWarning),
 }
 
 #[derive(Debug, PartialEq)]
@@ -101,7 +102,7 @@ pub enum Output {
         to: Option<String>,
         message: Element,
     },
-    /// Keep this text for [`LeftActive::parse`](super::left_active::LeftActive::parse).
+    /// Keep this text for [`LeftActive::parse`](cib::fencing::left_active::LeftActive::parse).
     StoreLeftActive(String),
     /// Run a fence agent and report [`Input::Ended`].
     Run {
@@ -302,6 +303,7 @@ impl Core {
             Input::Watchdog(watchdog) => self.on_watchdog(watchdog),
             Input::SbdChecked(flaw) => self.on_sbd_checked(flaw),
             Input::Exits(nodes) => self.doubt(nodes),
+            Input::Warned(warning) => self.on_stop_warning(warning),
         }
     }
 

@@ -9,11 +9,10 @@
 
 use std::collections::BTreeMap;
 
+use cib::fencing::left_active::LeftActive;
 use cib::fencing::sbd_flaw::Flaw;
 use cib::fencing::watchdog::Sbd;
 use xml::Element;
-
-use super::left_active::LeftActive;
 
 /// The incarnation ids of this fencer and its peers.
 #[derive(Debug, Default)]

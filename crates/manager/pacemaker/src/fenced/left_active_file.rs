@@ -5,9 +5,9 @@ use std::sync::Mutex;
 use std::time::Duration;
 
 use base::paths::LEFT_ACTIVE;
+use cib::fencing::left_active::LeftActive;
 use qb::background::Background;
 
-use super::left_active::LeftActive;
 use crate::state_file;
 
 static WRITER: Background = Background::new("left-active", 1);

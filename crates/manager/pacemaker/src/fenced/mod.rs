@@ -8,8 +8,8 @@
 //! [`core`] is the state machine and [`shell`] the daemon. [`config`] reads devices and levels from
 //! the CIB, [`registry`] stores them, and [`wire`] builds messages. [`incarnations`] detects
 //! restarted peers, and [`names`] resolves node ids. [`watchdog`] implements fencing without a device.
-//! [`sbd_check`] checks that this node's sbd would carry it out, and [`left_active`] remembers the
-//! stopped nodes whose sbd would not.
+//! [`sbd_check`] checks that this node's sbd would carry it out, and
+//! [`cib::fencing::left_active`] remembers the stopped nodes whose sbd would not.
 //!
 //! Source: `spec/pacemaker-ipc.md` §9, `spec/pacemaker-cluster.md` §15, `spec/agents.md` §5.
 
@@ -22,7 +22,6 @@ mod down;
 pub mod execute;
 pub mod history;
 mod incarnations;
-pub mod left_active;
 mod left_active_file;
 pub mod names;
 pub mod operation;
@@ -34,6 +33,7 @@ pub mod sbd_check;
 mod sbd_library;
 mod sbd_watch;
 pub mod shell;
+mod stop_warnings;
 mod unacknowledged;
 pub mod watchdog;
 pub mod wire;

@@ -6,8 +6,11 @@ use std::time::Duration;
 
 use base::Time;
 use cib::fencing::sbd_flaw::Flaw;
+use cib::fencing::stop_warning::StopWarning;
 use pacemaker_client::sbd::running::{Device, Start};
 use xml::Element;
+
+use super::config::Config;
 
 /// The time between two checks while the configuration is unchanged, after the pause.
 const INTERVAL: Duration = Duration::from_secs(10);
@@ -150,6 +153,19 @@ pub fn nodes_with_unmanaged_resources(cib: &Arc<Element>) -> Vec<String> {
     nodes.map(|it| it.name.to_string()).collect()
 }
 
+/// What the fencer of `node` says to the members without Pacemaker. It only has the configuration,
+/// so an unmanaged resource counts wherever it runs.
+pub fn stop_warning(cib: &Arc<Element>, config: &Config, node: &str) -> StopWarning {
+    let has_unmanaged = || {
+        let state = scheduler::status(cib, scheduler::Input::default());
+        let is_primitive = |rsc: &_| state.rscs[*rsc].children.is_empty();
+        let mut primitives = state.rscs.ids().filter(is_primitive);
+        primitives.any(|rsc| !state.rscs[rsc].managed && state.agent(rsc).0 != "stonith")
+    };
+    let is_in_maintenance = config.in_maintenance.iter().any(|it| it.eq_ignore_ascii_case(node));
+    StopWarning { node: node.to_owned(), may_leave_active: is_in_maintenance || has_unmanaged() }
+}
+
 /// Whether anything but fence devices is active on `node`.
 fn has_active_resources(cib: &Arc<Element>, node: &str) -> bool {
     let state = scheduler::status(cib, scheduler::Input::default());
@@ -222,6 +238,37 @@ mod tests {
             if published == Some(None) {
                 check.handle_input(now, Input::Cleared);
             }
+        }
+    }
+
+    #[test]
+    fn a_node_warns_of_its_maintenance_and_of_any_unmanaged_resource() {
+        let set = |name: &str, pair: &str| {
+            let (key, value) = pair.split_once('=').unwrap_or(("other", "1"));
+            format!(
+                "<{name} id='{name}'><nvpair id='{name}-1' name='{key}' value='{value}'/></{name}>"
+            )
+        };
+        for (option, node, class, meta, warns) in [
+            ("", "", "lsb", "", [false, false]),
+            ("maintenance-mode=true", "", "lsb", "", [true, true]),
+            ("", "maintenance=true", "lsb", "", [true, false]),
+            ("", "", "lsb", "is-managed=false", [true, true]),
+            ("", "", "lsb", "maintenance=true", [true, true]),
+            ("", "", "stonith", "is-managed=false", [false, false]),
+        ] {
+            let text = format!(
+                "<cib><configuration><crm_config>{}</crm_config><nodes><node id='1' uname='a'>{}\
+                 </node><node id='2' uname='b'/></nodes><resources><group id='g'>{}<primitive \
+                 id='r' class='{class}' type='x'/></group></resources></configuration></cib>",
+                set("cluster_property_set", option),
+                set("instance_attributes", node),
+                set("meta_attributes", meta),
+            );
+            let cib = Arc::new(xml::parse(&text).unwrap());
+            let config = super::super::config::read(&cib, "a", scheduler::Input::default());
+            let said = ["a", "b"].map(|it| stop_warning(&cib, &config, it).may_leave_active);
+            assert_eq!(said, warns, "{text}");
         }
     }
 

@@ -15,6 +15,8 @@ use agents::fence::{Capabilities, FenceCall};
 use agents::process::Process;
 use base::log::Priority;
 use base::{CrmExit, Time};
+use cib::fencing::stop_warning::StopWarning;
+use corosync_client::CsError;
 use pacemaker_client::cib::Live;
 use qb::access::IpcService;
 use qb::mainloop::{Interest, Loop, Signals, Token};
@@ -23,6 +25,7 @@ use xml::Element;
 use super::core::{Core, Input, Output};
 use super::left_active_file;
 use super::sbd_watch::{Configuration, SbdWatch};
+use super::stop_warnings::StopWarnings;
 use super::watchdog::Settings;
 use super::{config, sbd_check, sbd_library};
 use crate::cluster::cib_link::CibLink;
@@ -41,6 +44,7 @@ const SIGNALS: Token = Token(2);
 const CLUSTER: Token = Token(3);
 const CIB: Token = Token(4);
 const SBD: Token = Token(5);
+const WARNINGS: Token = Token(6);
 /// The event loop token of a running agent is this value plus its run number.
 const RUNS: u64 = 1000;
 /// Metadata calls have run numbers above this value. Other runs use the core's job number.
@@ -80,6 +84,8 @@ struct Shell {
     cib: CibLink,
     /// `None` without sbd.
     sbd_watch: Option<SbdWatch>,
+    /// Also only with sbd.
+    warnings: Option<StopWarnings>,
     /// The configuration has changed since it was read.
     stale: bool,
     /// The daemon ends with this status.
@@ -126,12 +132,14 @@ fn join_cluster() -> io::Result<(Wire, Group)> {
         ))
     })?;
     wire.follow_rings();
-    wire.join().map_err(|error| {
-        io::Error::other(format!(
-            "cannot join the corosync process group: {error}. Check `systemctl status corosync`"
-        ))
-    })?;
+    wire.join().map_err(cannot_join)?;
     Ok((wire, group))
+}
+
+fn cannot_join(error: CsError) -> io::Error {
+    io::Error::other(format!(
+        "cannot join the corosync process group: {error}. Check `systemctl status corosync`"
+    ))
 }
 
 /// With `stand_alone`, which is for tests of agents, the fencer also runs without Corosync.
@@ -156,6 +164,11 @@ fn run(stand_alone: bool) -> io::Result<CrmExit> {
     if let Some(watch) = &sbd_watch {
         lp.add(&watch.results, SBD, Interest::READ)?;
     }
+    let warnings = (sbd_watch.is_some() && cluster.is_some()).then(StopWarnings::join);
+    let warnings = warnings.transpose().map_err(cannot_join)?;
+    if let Some(warnings) = &warnings {
+        lp.add(warnings.fd(), WARNINGS, Interest::READ)?;
+    }
     let seed = qb::mainloop::now().as_nanos() ^ u64::from(own_id).rotate_left(32);
     let mut shell = Shell {
         lp,
@@ -176,6 +189,7 @@ fn run(stand_alone: bool) -> io::Result<CrmExit> {
         last_ticket: 0,
         cib: CibLink::new(None, CIB_RETRY),
         sbd_watch,
+        warnings,
         stale: false,
         exit: None,
         stale_at: None,
@@ -194,6 +208,7 @@ fn run(stand_alone: bool) -> io::Result<CrmExit> {
                 CLUSTER => shell.on_cluster(),
                 CIB => shell.on_cib(),
                 SBD => shell.on_sbd(),
+                WARNINGS => shell.on_warnings(),
                 SIGNALS => {
                     while let Some((signal, _)) = signals.read() {
                         if matches!(signal, libc::SIGTERM | libc::SIGINT) {
@@ -221,6 +236,7 @@ fn run(stand_alone: bool) -> io::Result<CrmExit> {
         }
         shell.stale |= shell.cib.reconnect(&shell.lp, CIB, connect_cib);
         shell.read_config();
+        shell.warnings.iter_mut().for_each(|it| it.send(qb::mainloop::now()));
         shell.expire();
         shell.core.handle_timeout(now());
         shell.drain();
@@ -253,6 +269,7 @@ impl Shell {
             .into_iter()
             .chain(self.cluster.as_ref().and_then(|(_, group)| group.next_deadline()))
             .chain(self.cib.next_deadline())
+            .chain(self.warnings.as_ref().and_then(StopWarnings::next_deadline))
             .chain(self.stale_at)
             .chain(runs)
             .min()
@@ -532,13 +549,29 @@ impl Shell {
         self.input(Input::Exits(
             cib.iter().flat_map(sbd_check::nodes_with_unmanaged_resources).collect(),
         ));
-        let Some(flaw) = sbd_check::flaw_at_shutdown(cib.as_ref(), &self.own) else { return };
+        let flaw = sbd_check::flaw_at_shutdown(cib.as_ref(), &self.own);
+        if let Some(warnings) = &mut self.warnings {
+            let last = StopWarning { node: self.own.clone(), may_leave_active: flaw.is_some() };
+            warnings.set_last(qb::mainloop::now(), last);
+        }
+        let Some(flaw) = flaw else { return };
         self.input(Input::SbdChecked(Some(flaw)));
         let Some((wire, group)) = &mut self.cluster else { return };
         let until = qb::mainloop::now() + FAREWELL_TIMEOUT;
         while let Some(at) = group.next_deadline().filter(|at| *at < until && !wire.is_lost()) {
             std::thread::sleep(at.since(qb::mainloop::now()));
             wire.flush(group);
+        }
+    }
+
+    fn on_warnings(&mut self) {
+        let Some(warnings) = &mut self.warnings else { return };
+        match warnings.receive(qb::mainloop::now()) {
+            Ok(all) => all.into_iter().for_each(|it| self.input(Input::Warned(it))),
+            Err(error) => {
+                base::crit!("Lost connection to cluster layer ({error}), shutting down");
+                self.exit = Some(CrmExit::Disconnect);
+            }
         }
     }
 
@@ -602,6 +635,9 @@ impl Shell {
                     let seconds = u64::try_from(at - now.unix_seconds).unwrap_or(0).max(1);
                     now.mono + Duration::from_secs(seconds)
                 });
+                if let Some(warnings) = &mut self.warnings {
+                    warnings.set(now.mono, sbd_check::stop_warning(&root, &config, &self.own));
+                }
                 self.input(Input::Configured(config));
             }
             Err(failure) => {

@@ -16,7 +16,9 @@ use base::Now;
 use base::log::Priority;
 use cib::document::primitives;
 use cib::fencing::Parameters;
+use cib::fencing::left_active::LeftActive;
 use cib::fencing::sbd_flaw::{DISK_AGENTS, Flaw};
+use cib::fencing::stop_warning::StopWarning;
 use cib::fencing::watchdog::Sbd;
 pub use cib::fencing::watchdog::{AGENT, DEVICE};
 use cib::settings::{FENCING_WATCHDOG_TIMEOUT, Timeout, Values};
@@ -24,7 +26,6 @@ use xml::Element;
 
 use super::core::{Core, Output, ReplyTo};
 use super::device::Device;
-use super::left_active::LeftActive;
 use super::operation::{Operation, State};
 use super::plan::StepState;
 use super::wire;
@@ -242,6 +243,14 @@ impl Core {
         let is_absent = |node: &&String| !self.peers.keys().any(|it| it.eq_ignore_ascii_case(node));
         let nodes = self.in_maintenance.iter().flatten().filter(is_absent);
         self.doubt(nodes.filter(|_| has_started || self.lacks_quorum).cloned().collect());
+    }
+
+    /// A peer's warning needs no record, because this fencer will hear of its stop.
+    pub(super) fn on_stop_warning(&mut self, StopWarning { node, may_leave_active }: StopWarning) {
+        let is_peer = self.peers.keys().any(|it| it.eq_ignore_ascii_case(&node));
+        if may_leave_active && !is_peer && self.incarnations.left_active.flaw_of(&node).is_none() {
+            self.doubt(vec![node]);
+        }
     }
 
     /// Notes that these nodes may stop next to active resources, and this fencer would not hear of it.

@@ -233,6 +233,50 @@ fn sbd_does_not_fence_the_last_node_that_was_stopped_in_maintenance() {
 }
 
 #[test]
+fn sbd_does_not_fence_a_node_whose_maintenance_began_while_the_others_ran_no_pacemaker() {
+    for fencing in [Fencing::Watchdog, Fencing::SbdDisk] {
+        for setting in [Setting::Maintenance, Setting::NodeMaintenance(0), Setting::Unmanaged] {
+            let mut run = Run::scripted(Mix { fencing, ..Mix::plain(3) }, ());
+            run.inject(Fault::PacemakerStopped(1), seconds(160));
+            run.inject(Fault::PacemakerStopped(2), seconds(160));
+            run.run_for(seconds(10));
+            run.inject(Fault::EngineStopped(2), seconds(150));
+            run.run_for(seconds(60));
+            run.inject(Fault::Setting(setting), seconds(500));
+            run.run_for(seconds(2));
+            run.inject(Fault::PacemakerStopped(0), seconds(400));
+            run.run_for(seconds(10));
+            assert!(run.cluster.machines[0].has_stopped_cleanly && run.cluster.runs(0, SERVICE));
+            run.inject(Fault::EngineStopped(0), seconds(390));
+            run.inject(Fault::PowerCut(1), seconds(5));
+            run.run_for(seconds(350));
+            assert!(run.cluster.is_quorate(1) && run.cluster.responds(1));
+            let hosts = run.cluster.all().filter(|at| run.cluster.runs(*at, SERVICE));
+            assert_eq!(Vec::from_iter(hosts), [0], "{fencing:?}, {setting:?}");
+            assert_eq!(run.end(), None, "{fencing:?}, {setting:?}");
+        }
+    }
+}
+
+#[test]
+fn sbd_does_not_fence_a_stopped_node_whose_engine_has_given_quorum_to_an_outdated_one() {
+    let mix = Mix { votes: Votes::TwoNode, fencing: Fencing::SbdDisk, ..Mix::plain(2) };
+    let mut run = Run::scripted(mix, ());
+    run.inject(Fault::PowerCut(1), seconds(160));
+    run.run_for(seconds(120));
+    run.inject(Fault::Setting(Setting::Maintenance), seconds(500));
+    run.run_for(seconds(2));
+    run.inject(Fault::PacemakerStopped(0), seconds(500));
+    run.run_for(seconds(180));
+    assert!(run.cluster.machines[0].has_stopped_cleanly && run.cluster.runs(0, SERVICE));
+    assert!(run.cluster.is_quorate(1) && run.cluster.responds(1));
+    run.inject(Fault::EngineStopped(0), seconds(320));
+    run.run_for(seconds(280));
+    assert!(!run.cluster.runs(1, SERVICE));
+    assert_eq!(run.end(), None);
+}
+
+#[test]
 fn two_nodes_that_pause_do_not_win_a_tie_against_the_healthy_two() {
     for (delay, span) in [(0, 5), (0, 9), (3, 2), (4, 3), (2, 12)] {
         let mut run = Run::scripted(Mix { votes: Votes::Ffsplit, ..Mix::plain(4) }, ());

@@ -8,10 +8,10 @@ use std::time::Duration;
 use agents::exit_status::Ended;
 use agents::fence::Capabilities;
 use base::{Now, Time};
+use cib::fencing::left_active::LeftActive;
 use xml::Element;
 
 use super::super::core::{Core, Input, Output};
-use super::super::left_active::LeftActive;
 use super::super::wire::attr;
 
 /// The token timeout: the peers detect a lost host after this many milliseconds.

@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
+use cib::fencing::left_active::LeftActive;
 use cib::fencing::sbd_flaw::Flaw;
 use xml::Element;
 
 use super::super::config::Config;
 use super::super::core::{Core, Input, Output};
 use super::super::incarnations::PeerIncarnations;
-use super::super::left_active::LeftActive;
 use super::super::watchdog::Watchdog;
 use super::super::wire::options::MANUAL_ACK;
 use super::net::Net;

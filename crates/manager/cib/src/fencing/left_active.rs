@@ -12,8 +12,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use cib::fencing::sbd_flaw::Flaw;
 use xml::Element;
+
+use super::sbd_flaw::Flaw;
 
 /// Stands for the incarnation in the stored line of a doubt.
 const DOUBT: &str = "?";
@@ -47,6 +48,7 @@ impl LeftActive {
         std::mem::take(&mut self.has_changed).then(|| lines.chain(doubts).collect())
     }
 
+    /// Why the sbd of this node may not reset it.
     pub fn flaw_of(&self, node: &str) -> Option<&'static Flaw> {
         let node = node.to_ascii_lowercase();
         match self.notices.contains_key(&node) {
@@ -60,6 +62,7 @@ impl LeftActive {
         self.notices.is_empty() && self.ended.is_empty() && self.doubted.is_empty()
     }
 
+    /// Records a notice.
     pub fn add(&mut self, node: &str, incarnation: &str) {
         let old = self.notices.insert(node.to_ascii_lowercase(), incarnation.to_owned());
         self.has_changed |= old.as_deref() != Some(incarnation);
