@@ -22,10 +22,6 @@ const OBSERVATION_INTERVAL: Duration = Duration::from_millis(300);
 /// Half of the token timeout.
 const PAUSE: Duration = Duration::from_secs(5);
 const START_ATTEMPTS: u32 = 4;
-/// On both stacks, a unit that ends within this time has failed to start. Only Debian's is still busy
-/// meanwhile, so a routine that began at once would be earlier on ours.
-const UNIT_START: Duration = Duration::from_secs(2);
-
 /// Prints the CIB, and fails unless the cluster is at rest. The CIB must stay the same for a second,
 /// because a fail count arrives after its result.
 const REST: &str = "cib=$(cibadmin -Q) || exit; sleep 1 & crm_resource --wait >/dev/null 2>&1 && \
@@ -74,7 +70,9 @@ impl<'a> Cluster<'a> {
             self.start()?;
         }
         if self.plan.services.contains(&Service::Nginx) {
-            self.watch(UNIT_START)?;
+            // On both stacks, a unit that ends within this time has failed to start. Only Debian's
+            // is still busy meanwhile, so a routine that began at once would be earlier on ours.
+            self.watch(agents::unit::WATCH_TIME)?;
         }
         let steps = steps::of(self.plan, routine, phase, |node| self.site.name(node));
         for (number, step) in steps.iter().enumerate() {
