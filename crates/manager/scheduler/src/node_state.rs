@@ -195,7 +195,7 @@ impl Scheduler {
             return online_since > 0;
         }
         if member_since < 0 {
-            self.fence_node(node, "peer has not been seen by the cluster", false);
+            self.fence_node(node, crate::text::NEVER_SEEN, false);
             return false;
         }
         if join_is("banned") || join_is("nack") {
@@ -222,7 +222,7 @@ impl Scheduler {
                 self.cluster.nodes[node].pending = true;
             }
         } else if member_since <= 0 {
-            self.fence_node(node, "peer is no longer part of the cluster", true);
+            self.fence_node(node, crate::text::NO_MEMBER, true);
         } else if online_since <= 0 {
             self.fence_node(node, "peer process is no longer available", false);
         } else if join_is("member") {

@@ -1,5 +1,5 @@
-//! Operation keys and the sort order of node names. Value parsers are re-exported from
-//! [`base::value`].
+//! Operation keys, the sort order of node names, and reasons that other crates read. Value parsers
+//! are re-exported from [`base::value`].
 //! Source: `spec/scheduler.md` §1.
 
 use std::cmp::Ordering;
@@ -9,6 +9,11 @@ pub use base::value::{
     scan_min_int,
 };
 use ecow::{EcoString, eco_format};
+
+/// The reason for fencing a node that has been absent since the cluster started.
+pub const NEVER_SEEN: &str = "peer has not been seen by the cluster";
+/// The reason for fencing a node that has left the ring.
+pub const NO_MEMBER: &str = "peer is no longer part of the cluster";
 
 /// Formats an interval for display: `1m30s`, `500ms`.
 pub fn readable_interval(ms: u32) -> String {

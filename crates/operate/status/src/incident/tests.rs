@@ -11,7 +11,8 @@ mod downtime;
 const START_MS: i64 = 1_797_984_000_000;
 
 /// Each line is `SECOND RECORDER WHAT`. A decision's steps are `VERB:RESOURCE:NODE`, and
-/// `RESOURCE=NODE,NODE` says where a resource ran; `=` is `+=` if it is promotable.
+/// `RESOURCE=NODE,NODE` says where a resource ran; `=` is `+=` if it is promotable. A step's
+/// reason follows as a fourth part, with `~` for a space.
 fn events(lines: &str) -> Vec<Event> {
     let mut latest = events::EventId::default();
     let event = |line: &str| {
@@ -115,7 +116,7 @@ fn decision(parts: &[&str]) -> EventData {
                 resource,
                 from: None,
                 node,
-                reason: reason.first().map(|it| (*it).into()),
+                reason: reason.first().map(|it| it.replace('~', " ")),
             });
         }
     }

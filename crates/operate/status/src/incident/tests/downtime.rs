@@ -13,6 +13,21 @@ fn a_gap_in_the_journal_hides_no_later_downtime() {
 }
 
 #[test]
+fn a_node_whose_loss_is_not_recorded_was_down_before_its_fencing() {
+    for (reason, expected) in [
+        ("peer~has~not~been~seen~by~the~cluster", "web at least 50.0 s"),
+        ("peer~is~no~longer~part~of~the~cluster", "web at least 50.0 s"),
+        ("termination~was~requested", "web 5.0 s"),
+    ] {
+        let lines = format!(
+            "0 n1 start web n1; 100 n2 decide fence::n1:{reason} start:web:n2; 100 n2 fence n1; \
+             145 n2 fenced n1; 150 n2 start web n2"
+        );
+        assert_eq!(downtimes(&lines), [expected], "{reason}");
+    }
+}
+
+#[test]
 fn a_failed_switchover_counts_from_the_demotion() {
     let begin = "0 n1 promote db n1; 0 n1 start ip n1; 100 n1 decide demote:db:n1 stop:ip:n1 \
         db+=n1 ip=n1; 100 n1 demote db n1; 101 n1 stop ip n1";

@@ -1,6 +1,7 @@
 //! Follows the losses, resets and fencing of nodes.
 
 use events::{Event, EventData, FencingResult};
+use scheduler::text::{NEVER_SEEN, NO_MEMBER};
 
 use super::case::{Case, Since};
 use super::{GAP_MS, SAME_LOSS_MS, Tracker};
@@ -104,7 +105,7 @@ impl Tracker {
             back: false,
         };
         let time = case.time(now);
-        case.fencing_begun.entry(target.clone()).or_insert(now);
+        let begun = *case.fencing_begun.entry(target.clone()).or_insert(now);
         case.attempts.entry(target.clone()).or_insert(now);
         if let Some(reason) = self.reasons.remove(target) {
             case.reasons.entry(target.clone()).or_insert(reason);
@@ -114,8 +115,13 @@ impl Tracker {
             (FencingResult::Ok, Some(device)) => fencing.devices.push(device.clone()),
             (FencingResult::Ok, None) => {
                 (fencing.at, fencing.abandoned) = (Some(time), false);
-                let since = Since::exactly(now).unobserved_from(silent);
-                case.nodes_down.entry(target.clone()).or_insert(since);
+                // No node may have run Pacemaker to record the loss.
+                let reason = case.reasons.get(target).map(|it| it.0.as_str());
+                let since = match reason {
+                    Some(NEVER_SEEN | NO_MEMBER) => Since::detection(begun),
+                    _ => Since::exactly(now),
+                };
+                case.nodes_down.entry(target.clone()).or_insert(since.unobserved_from(silent));
             }
             (FencingResult::Failed, None) => {
                 fencing.failed_attempts += 1;
