@@ -153,6 +153,10 @@ pub fn all(events: &[Event]) -> Vec<Incident> {
 pub fn lost_nodes(incidents: &[Incident]) -> Vec<LostNode> {
     let mut lost = Vec::new();
     for incident in incidents.iter().rev() {
+        let failed_fencings = |node: &str| {
+            let fencing = incident.fencing.iter().find(|it| it.target == node);
+            fencing.map_or(0, |it| it.failed_attempts as usize)
+        };
         let failures = incident.failures.iter();
         lost.extend(failures.filter(|it| it.kind == FailureKind::Lost && !it.back).map(|it| {
             LostNode {
@@ -160,6 +164,7 @@ pub fn lost_nodes(incidents: &[Incident]) -> Vec<LostNode> {
                 since: it.since,
                 is_fenced: incident.has_fenced(&it.node),
                 was_lost: true,
+                failed_fencings: failed_fencings(&it.node),
             }
         }));
         let fenced =
@@ -170,6 +175,7 @@ pub fn lost_nodes(incidents: &[Incident]) -> Vec<LostNode> {
                 since: it.at?,
                 is_fenced: true,
                 was_lost: false,
+                failed_fencings: failed_fencings(&it.target),
             })
         }));
     }

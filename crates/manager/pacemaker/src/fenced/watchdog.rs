@@ -149,8 +149,12 @@ impl Watchdog {
 }
 
 fn refusal(node: &str, flaw: &Flaw) -> Outcome {
+    let power = match flaw {
+        Flaw::LeftActive | Flaw::MaybeLeftActive => "Start the cluster there. Otherwise power",
+        _ => "Power",
+    };
     wire::no_device(format!(
-        "sbd on {node} {flaw}. Power the node off, and run `stonith_admin --confirm {node}`"
+        "sbd on {node} {flaw}. {power} the node off, and run `stonith_admin --confirm {node}`"
     ))
 }
 

@@ -9,7 +9,7 @@ use scheduler::model::{Node, NodeKind};
 
 use super::services::Service;
 use super::table::{Fencing, Finding, names};
-use super::{Cause, Observed, Problem};
+use super::{Cause, LostNode, Observed, Problem};
 use crate::jobs::Job;
 use crate::model::Time;
 use crate::turn::Turn;
@@ -44,7 +44,10 @@ pub(super) fn lost(
     let is_lost = |node: &NodeIx| sched.nodes[*node].unclean && !sched.is_guest(*node);
     let problem = |node: NodeIx| {
         let n = &sched.nodes[node];
-        let failures = failures_since_success(history, &n.name);
+        let mut failures = failures_since_success(history, &n.name);
+        if let Some(loss) = observed.lost.iter().find(|it| it.node == n.name.as_str()) {
+            drop_failures_before(loss, &mut failures);
+        }
         let fencing = if !sched.options.fencing {
             Fencing::Disabled
         } else if sched.options.maintenance {
@@ -84,6 +87,14 @@ fn failures_since_success<'a>(history: &'a [FenceEvent], node: &str) -> Vec<&'a 
         .collect();
     failures.sort_by_key(|event| time(event));
     failures
+}
+
+/// Drops the failures from an earlier absence of the node. Clocks can differ, and the journal can
+/// have gaps, so both must say that a failure is old.
+fn drop_failures_before(loss: &LostNode, failures: &mut Vec<&FenceEvent>) {
+    let by_clock = failures.iter().take_while(|it| it.completed < loss.since.s()).count();
+    let by_journal = failures.len().saturating_sub(loss.failed_fencings);
+    failures.drain(..by_clock.min(by_journal));
 }
 
 /// The managed services that still run on a member whose Pacemaker was stopped in maintenance mode.

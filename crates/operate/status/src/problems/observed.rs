@@ -123,6 +123,8 @@ pub struct LostNode {
     pub is_fenced: bool,
     /// False if it was a member until it was fenced.
     pub was_lost: bool,
+    /// The failed attempts to fence it that the journal has in the same incident.
+    pub failed_fencings: usize,
 }
 
 /// The time since a service has failed. Failed attempts to start it do not end an outage, nor does a

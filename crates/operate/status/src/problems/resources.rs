@@ -99,8 +99,14 @@ fn examine<'a>(
     let failure = service.failures.last();
     let finding = match (runs, next(if runs { "promote" } else { "start" })) {
         _ if service.is_fence_device(sched) => {
-            let finding = Finding::FenceDeviceDown { resource };
-            return next("start").is_none().then(|| with_failure(view, &finding, failure));
+            return next("start").is_none().then(|| {
+                let causes = stuck::causes(traced(), &instances_in(traced()), Role::Started);
+                if causes.iter().any(|it| matches!(it, Cause::Failure(_))) {
+                    with_failure(view, &Finding::FenceDeviceDown { resource }, failure)
+                } else {
+                    Finding::FenceDeviceNotAllowed { resource, causes: &causes }.problem()
+                }
+            });
         }
         (false, Some(node)) => Finding::Starting { resource, node, failure },
         (true, node)

@@ -68,6 +68,7 @@ pub(super) enum Finding<'a> {
     MultipleActive { resource: &'a str, nodes: &'a [String], is_managed: bool },
     ActionRepeats { resource: &'a str, notice: &'a Notice },
     FenceDeviceDown { resource: &'a str },
+    FenceDeviceNotAllowed { resource: &'a str, causes: &'a [Cause] },
     Failed { resource: &'a str, failure: &'a Failure },
     FailsRepeatedly { resource: &'a str, node: &'a str, count: i32, threshold: Option<i32> },
     Unmanaged { resource: &'a str, maintenance: bool },
@@ -200,7 +201,7 @@ impl Finding<'_> {
                 row(Watch, Kind::NodeOffline, on(node), format!("{node} is offline."))
                     .help(format!("Run crm cluster start on {node}."))
             }
-            Finding::NodeGone(LostNode { node, since, is_fenced, was_lost }) => {
+            Finding::NodeGone(LostNode { node, since, is_fenced, was_lost, .. }) => {
                 let (time, end) = (time_of_day(since.ms()), if *is_fenced { " and fenced" } else { "" });
                 let (how, end) = if *was_lost { ("lost", end) } else { ("fenced", "") };
                 let row = row(Watch, Kind::NodeOffline, on(node), format!("{node} was {how} at {time:.5}{end}."));
@@ -387,9 +388,13 @@ impl Finding<'_> {
                     .command("crm history log", Some(&notice.node))
             }
             Finding::FenceDeviceDown { resource } => {
-                row(Watch, Kind::FenceDeviceDown, of(resource), format!("The fence device {resource} does not run."))
+                device_down(resource)
                     .help("Check the device, its parameters and its constraints, then clean up its failures.")
                     .command("crm resource cleanup", Some(resource))
+            }
+            Finding::FenceDeviceNotAllowed { resource, causes } => {
+                let Problem { now, help, command, .. } = not_allowed(resource, false, causes);
+                Problem { now, command, ..device_down(resource).help(help) }
             }
             Finding::Failed { resource, failure } => {
                 row(Watch, Kind::ResourceFailed, of(resource), format!("{resource} runs, but {}.", failure_clause(failure)))
@@ -419,6 +424,11 @@ impl Finding<'_> {
     }
 }
 
+fn device_down(resource: &str) -> Row {
+    let text = format!("The fence device {resource} does not run.");
+    row(Level::Watch, Kind::FenceDeviceDown, Subject::Resource(resource.into()), text)
+}
+
 /// The problem of a resource that the plan leaves down or, if it `runs`, unpromoted. The advice is
 /// for the first of the `causes`.
 #[rustfmt::skip]
@@ -431,7 +441,7 @@ fn not_allowed(resource: &str, runs: bool, causes: &[Cause]) -> Problem {
     let row = Row(Problem { now: sentences(causes), ..row(Level::Act, kind, Subject::Resource(resource.into()), text).0 });
     let explain = |problem: Problem| problem.command("quorate explain", Some(resource));
     match causes.first() {
-        Some(Cause::Probe(node)) => row.help(format!("Run crm cluster start on {node}, or stop Corosync there.")),
+        Some(Cause::Probe(node)) => row.help(format!("Run crm cluster start on {node}. Only if the others keep quorum, you can stop Corosync there instead.")),
         Some(Cause::Stop(node) | Cause::Offline(node)) => row.help(format!("Run crm cluster start on {node}.")),
         Some(Cause::Fencing(node)) => explain(row.help(format!("Make sure that {node} is fenced."))),
         Some(Cause::Resource(other)) => row.help(format!("Find out what prevents {other}, and fix that."))

@@ -769,7 +769,7 @@ fn a_start_that_waits_for_a_probe_names_the_member_without_pacemaker() {
     let (causes, said) = obstacle(&cluster, "web");
     assert_eq!(causes, [Cause::Probe("n3".into())]);
     assert!(said.contains("web waits for a probe on n3."), "{said}");
-    assert!(said.contains("Run crm cluster start on n3, or stop Corosync there."), "{said}");
+    assert!(said.contains("Run crm cluster start on n3. Only if the others keep quorum"), "{said}");
     assert!(!said.contains("clean") && !said.contains("failed"), "{said}");
 }
 
@@ -825,6 +825,40 @@ fn a_start_that_waits_for_fencing_belongs_to_the_lost_node_once_that_needs_actio
         FenceEvent { target: "n2".into(), state: FenceState::Failed, ..FenceEvent::default() };
     cluster.observed.fencing = vec![failed.clone(), failed];
     assert_eq!(cluster.lines(), ["act node_lost:n2 n2 is lost. web is unavailable."]);
+}
+
+#[test]
+fn a_failed_fencing_from_an_earlier_absence_is_not_counted() {
+    let retrying = "Fencing n2 failed once; the cluster is retrying.";
+    // The second and third case have a gap in the journal, and a fencer whose clock is behind.
+    for (completed, failed_fencings, expected) in
+        [(90, 0, "The cluster is fencing n2."), (110, 0, retrying), (90, 1, retrying)]
+    {
+        let mut cluster = Cluster { lost: Some(2), ..web() };
+        let (target, reason) = ("n2".to_owned(), Some("no login".into()));
+        let since = crate::model::Time::from_s(100);
+        let node = target.clone();
+        cluster.observed.lost =
+            vec![LostNode { node, since, is_fenced: false, was_lost: true, failed_fencings }];
+        let state = FenceState::Failed;
+        cluster.observed.fencing =
+            vec![FenceEvent { target, state, completed, reason, ..FenceEvent::default() }];
+        let problem = cluster.problems().remove(0);
+        assert_eq!(problem.now.as_deref(), Some(expected));
+        assert_eq!(problem.reason.is_some(), expected == retrying);
+    }
+}
+
+#[test]
+fn a_fence_device_needs_a_cleanup_only_after_a_failure() {
+    let fence = || Cluster { resources: FENCE.into(), ..Cluster::default() };
+    let command = |cluster: Cluster| {
+        let mut all = cluster.problems().into_iter();
+        all.find(|it| it.kind == Kind::FenceDeviceDown).unwrap().command.unwrap()
+    };
+    assert_eq!(command((1..=3).fold(fence(), standby)), "crm node online n1");
+    let failed = (1..=3).fold(fence(), |c, node| c.failed_start(node, "fence", "no login"));
+    assert_eq!(command(failed), "crm resource cleanup fence");
 }
 
 #[test]
