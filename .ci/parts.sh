@@ -64,6 +64,9 @@ build_packages() { # 'VARIABLE=VALUE…' deb|rpm|sbom|next…
 
 test_packages() { make PROFILE=dev tree && build_packages PROFILE=dev "$@"; }
 
+# On an emulated processor, an unoptimized engine leaves no time for the other daemons.
+optimized_packages() { packages=$vm_packages build_packages 'PROFILE=quick PACKER=dev' deb; }
+
 # The tree is unpacked from the packages, so that all parts test the shipped files.
 shipped_packages() {
     rm -rf "$tree" && portable_packages amd64 next && unpack_tree "$packages/deb" "$tree" &&
@@ -279,7 +282,7 @@ needs_qemu() {
 }
 
 on_virtual_machines() { # SUITE CASE
-    needs_qemu && as_root env SUITE="$1" ACCEL="${ACCEL:-}" tests/vms/run "$packages/deb" "$2"
+    needs_qemu && as_root env SUITE="$1" ACCEL="${ACCEL:-}" tests/vms/run "$vm_packages/deb" "$2"
 }
 
 sctp() { needs_qemu && install_all linux-image-amd64 busybox-static && tests/sctp/sctp "$tree"; }
