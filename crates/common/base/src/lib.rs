@@ -4,6 +4,7 @@
 #![warn(missing_docs)]
 
 pub mod applet;
+pub mod author;
 pub mod dates;
 pub mod distribution;
 mod exec_status;

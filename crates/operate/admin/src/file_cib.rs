@@ -57,7 +57,12 @@ impl FileCib {
     /// # Errors
     /// The file cannot be written; the reason is printed to stderr. The result of the operation
     /// itself is in the reply.
-    pub fn call(&mut self, call: &Call<'_>, user: Option<&str>) -> Result<Reply, ResultCode> {
+    pub fn call(
+        &mut self,
+        call: &Call<'_>,
+        user: Option<&str>,
+        client: &str,
+    ) -> Result<Reply, ResultCode> {
         let Some(op) = Op::parse(call.op) else { return Err(ResultCode::EOPNOTSUPP) };
         let is_read_only = !op.modifies() || call.options & call::DRYRUN != 0;
         let mut locked = match &self.path {
@@ -79,6 +84,7 @@ impl FileCib {
             input: call.data,
             options: call.options | call::NO_MTIME,
             user,
+            client: Some(client),
             groups_of: Some(account::groups_of_user),
             ..Request::default()
         };

@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use base::author::AGENT_SEPARATOR;
 use bzip2::Compression;
 use bzip2::read::{BzEncoder, MultiBzDecoder};
 use cib::ResultCode;
@@ -30,10 +31,6 @@ pub use cib::operation::call;
 pub const STARTUP_TIMEOUT: Duration = Duration::from_secs(5);
 /// The default timeout for a reply from the CIB manager.
 const TIMEOUT: Duration = Duration::from_secs(120);
-
-/// Separates tool and resource in the client name when a resource agent runs a tool. This
-/// distinguishes an agent's changes from an administrator's.
-pub const AGENT_SEPARATOR: char = '@';
 
 /// The client name recorded with changes: `TOOL`, or `TOOL@RESOURCE` inside a resource agent.
 fn client_name(tool: &str) -> String {
@@ -298,7 +295,7 @@ impl Source {
     pub fn call(&mut self, call: &Call<'_>) -> Result<Reply, ResultCode> {
         let is_local = self.is_local();
         match &mut self.inner {
-            Inner::File(file) => file.call(call, self.user.as_deref()),
+            Inner::File(file) => file.call(call, self.user.as_deref(), &client_name("file")),
             Inner::Live(live) | Inner::Remote(live) => {
                 let Some(op) = Op::parse(call.op) else { return Err(ResultCode::EOPNOTSUPP) };
                 let request = Request {

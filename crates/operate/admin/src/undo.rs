@@ -1,5 +1,6 @@
 //! Undoes configuration changes recorded in the change journal ([`cib::journal`]).
 
+use base::author::Author;
 use base::secrets::HIDDEN;
 use cib::CibVersion;
 use cib::journal::{Journal, LookupError, Step};
@@ -7,7 +8,7 @@ use xml::Element;
 
 use crate::change::{self, CibStore, CommitError};
 use crate::review::Force;
-use crate::{source, stop_marks};
+use crate::stop_marks;
 
 /// Why an undo failed. The configuration is unchanged.
 #[derive(Debug, Clone, PartialEq, thiserror::Error)]
@@ -52,10 +53,9 @@ pub fn version_of(number: &str) -> Option<CibVersion> {
     Some(CibVersion { admin_epoch, epoch: epoch.parse().ok()?, num_updates })
 }
 
-/// Whether a change by this client was made by an administrator, rather than by the controller or a
-/// resource agent ([`source::AGENT_SEPARATOR`]).
+/// Whether a change by this client was made by an administrator.
 pub fn is_manual(client: &str) -> bool {
-    client != "crmd" && !client.contains(source::AGENT_SEPARATOR)
+    Author::of(client) == Author::Administrator
 }
 
 pub fn last_manual_change(journal: &Journal) -> Option<CibVersion> {

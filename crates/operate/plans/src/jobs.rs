@@ -8,8 +8,9 @@ use std::time::{Duration, Instant};
 
 use admin::change::{CibStore, PatchError};
 use admin::idle::{DcState, Idle};
-use admin::source::{AGENT_SEPARATOR, Call, CibLocation, OpenMode, Source, call};
+use admin::source::{Call, CibLocation, OpenMode, Source, call};
 use admin::wait_idle::Dc;
+use base::author::JOB_CLIENT;
 use cib::{CibVersion, merge};
 use status::model::Time;
 use xml::Element;
@@ -90,9 +91,8 @@ pub struct Watch {
 
 impl Watch {
     pub fn open(location: &CibLocation) -> Result<Watch> {
-        // With the separator, `quorate undo` does not take a job's step for the last change.
-        let client = format!("quorate{AGENT_SEPARATOR}job");
-        let mut source = location.open(&client, OpenMode::ReadWrite).map_err(Error::unreachable)?;
+        let mut source =
+            location.open(JOB_CLIENT, OpenMode::ReadWrite).map_err(Error::unreachable)?;
         let seen = read(location, &mut source)?;
         let (location, read_at) = (location.clone(), Instant::now());
         let (dc, dc_state, idle) = (Dc::new(source.is_local()), DcState::Unknown, Idle::default());
