@@ -83,8 +83,8 @@ impl Causes {
                 self.trigger.take_if(|trigger| trigger.transition == Some(*transition));
             }
             EventData::Action { result: ActionResult::Failed | ActionResult::Timeout, .. }
-            | EventData::RanTwice { .. }
-            | EventData::Change { .. } => self.trigger = trigger(false),
+            | EventData::RanTwice { .. } => self.trigger = trigger(false),
+            _ if event.is_deliberate_change() => self.trigger = trigger(false),
             EventData::Fencing { target, result: FencingResult::Requested, .. } => {
                 self.fencing.insert(target.clone(), id);
             }

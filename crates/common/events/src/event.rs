@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::str::FromStr;
 
+use base::author::Author;
 use serde::{Deserialize, Serialize};
 
 use crate::id::EventId;
@@ -415,6 +416,12 @@ impl Kind {
 }
 
 impl Event {
+    /// Whether this is a change of the configuration, other than a resource agent's write.
+    pub fn is_deliberate_change(&self) -> bool {
+        matches!(&self.data, EventData::Change { with, .. }
+            if with.as_deref().map(Author::of) != Some(Author::Agent))
+    }
+
     pub fn kind(&self) -> Kind {
         self.data.kind()
     }

@@ -154,7 +154,12 @@ fn events_name_their_causes() {
         took_s: None,
         transition: Some(2),
     };
-    let change = EventData::Change { number: 1, by: None, with: None, objects: Vec::new() };
+    let change = |with: &str| EventData::Change {
+        number: 1,
+        by: None,
+        with: Some(with.into()),
+        objects: Vec::new(),
+    };
     // Each event with its node and the position of its cause.
     let incident = [
         (0, EventData::Node { state: NodeState::Lost }, None),
@@ -167,8 +172,9 @@ fn events_name_their_causes() {
         (0, action(ActionResult::Ok, 0.0), Some(6)),
         (0, decision(3, Some("start")), None),
         (0, action(ActionResult::Failed, 10.0), None),
+        (0, change("crm_attribute@db"), None),
         (0, decision(4, Some("recover")), Some(9)),
-        (0, change, None),
+        (0, change("crm"), None),
     ];
     let mut cluster = Cluster::new(&[0, 1]);
     incident

@@ -34,7 +34,7 @@ pub fn incident(
     let first = timeline.events.iter().position(|it| it.id.to_string() == incident.id)?;
     let (before, rest) = timeline.events.split_at(first);
     let own = &rest[..=rest.iter().rposition(|it| it.at == incident.last_recorded).unwrap_or(0)];
-    let last_change = before.iter().rfind(|it| matches!(it.data, EventData::Change { .. }));
+    let last_change = before.iter().rfind(|it| it.is_deliberate_change());
     let open = incident.away_s.iter().filter(|(_, away)| away.is_none()).map(|(id, _)| id);
     let open: Vec<&String> = open.collect();
     let content = html! {

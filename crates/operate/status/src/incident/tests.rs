@@ -53,6 +53,10 @@ fn events(lines: &str) -> Vec<Event> {
                     result: None,
                 },
             ),
+            ["change", with] => {
+                let (with, objects) = (Some(with.into()), vec!["a".into()]);
+                (words[1], EventData::Change { number: 1, by: None, with, objects })
+            }
             ["silent", node] => (node, EventData::Unresponsive { for_s: 20.0 }),
             ["responds", node] => (node, EventData::Responsive {}),
             ["left", node] => (node, EventData::Node { state: NodeState::Offline }),
@@ -176,6 +180,17 @@ fn a_failed_start_counts_from_the_stop_and_until_the_repair() {
     assert_eq!(downtimes(failed), ["web down"]);
     let repaired = "; 600 n1 decide start:web:n1 web=; 650 n1 start web n1";
     assert_eq!(downtimes(&format!("{failed}{repaired}")), ["web 10 min 0 s"]);
+}
+
+#[test]
+fn the_write_of_an_agent_is_not_the_last_change() {
+    let change = |lines: &str| {
+        incidents(&format!("{lines}; 2 n1 change crm_attribute@db; 3 n1 failed monitor a n1"))[0]
+            .change
+            .clone()
+    };
+    assert!(change("1 n1 change crm").unwrap().contains("with crm."));
+    assert_eq!(change("1 n1 change cibadmin@db"), None);
 }
 
 #[test]

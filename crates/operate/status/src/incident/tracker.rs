@@ -157,7 +157,7 @@ impl Tracker {
             EventData::Fencing { action, .. } if action != "on" => self.on_fencing(event, now),
             EventData::Decision { steps, ran, .. } => self.on_decision(event, now, steps, ran),
             EventData::Action { .. } => self.on_action(event, now),
-            EventData::Change { .. } => {
+            _ if event.is_deliberate_change() => {
                 let text = format!("{} {}", super::time_of_day(event.at.0), event.text);
                 self.change = Some((now, text));
                 if let Some(at) = self.current {
