@@ -38,7 +38,10 @@ impl EngineHandler<'_> {
                     let removal = Removal { node, rsc, what: Removed::History };
                     let is_known =
                         self.engine.transitions.latest_mut().take_expected_removal(&removal);
-                    if !is_known && self.engine.graph().down_action(&removal.node).is_none() {
+                    if is_known {
+                        // A resource whose agent has changed must be probed again.
+                        self.plan_without_abort("Resource history removed");
+                    } else if self.engine.graph().down_action(&removal.node).is_none() {
                         self.count_event(&removal.rsc, &removal.node, true);
                         self.abort("Resource state removal");
                     }

@@ -230,6 +230,25 @@ fn a_plan_follows_the_expected_removal_of_a_failure() {
     }
 }
 
+/// A resource whose agent has changed needs a new probe, which only the next plan has.
+#[test]
+fn a_plan_follows_the_expected_removal_of_a_history() {
+    let path = "/cib/status/node_state[@id='2']/lrm[@id='2']/lrm_resources/lrm_resource[@id='D']";
+    let change = Element::new("change").with("operation", "delete").with("path", path);
+    let diff = Element::new("diff").with("format", "2").with_child(change);
+    let mut cluster = Cluster::new(2);
+    cluster.graph = START_D.replace("start", "delete");
+    cluster.start();
+    cluster.wait(Duration::from_secs(1));
+    cluster.graph.clear();
+    let (now, plans) = (cluster.now(), cluster.next_graph);
+    cluster.nodes[0].core.handle_input(now, Input::CibChanged(&diff));
+    cluster.drain(0);
+    cluster.wait(Duration::from_secs(1));
+    assert_eq!(cluster.next_graph, plans + 1, "{}", cluster.log(0));
+    assert!(!cluster.log(0).contains("Resource state removal"), "{}", cluster.log(0));
+}
+
 /// The result passes through the CIB manager, so it arrives after the timers have been checked.
 #[test]
 fn a_dc_that_was_frozen_reads_the_waiting_result_but_still_gives_up_on_a_lost_one() {
