@@ -5,6 +5,7 @@
 
 use std::collections::VecDeque;
 
+use base::author::Author;
 use base::secrets::{HIDDEN, is_secret};
 use xml::Element;
 
@@ -12,9 +13,13 @@ use crate::jobs;
 use crate::version::CibVersion;
 use crate::{diff, digest, patch};
 
+/// The limit on the changes that are not [routine](Change::is_routine).
 const CHANGES_MAX: usize = 500;
+/// This many of the latest changes are not merged, unless the journal is too large.
+const ROUTINE_KEPT: usize = 100;
 /// The limit on the total size of the patches, in bytes. The oldest are dropped first.
 const TEXT_MAX: usize = 4 << 20;
+const MERGED: &str = "Includes earlier changes by agents or the cluster.";
 
 #[derive(Clone, PartialEq, Debug)]
 pub struct Change {
@@ -36,6 +41,13 @@ pub struct Change {
     reverse_patch: Element,
     /// The length of `reverse_patch` as text, in bytes.
     size: usize,
+}
+
+impl Change {
+    /// Whether a program made it by itself, as it may do at any rate.
+    fn is_routine(&self) -> bool {
+        matches!(Author::of(&self.client), Author::Agent | Author::Controller)
+    }
 }
 
 /// Why a change cannot be retrieved.
@@ -96,6 +108,13 @@ fn same_epoch(one: CibVersion, other: CibVersion) -> bool {
     (one.admin_epoch, one.epoch) == (other.admin_epoch, other.epoch)
 }
 
+fn reverse_patch(before: &Element, after: &Element) -> Option<Element> {
+    let mut patch = diff::diff(after, before)?;
+    patch.retain_children(|child| child.name() != "version");
+    hide_secrets(&mut patch);
+    Some(patch)
+}
+
 /// Replaces passwords with [`HIDDEN`].
 fn hide_secrets(element: &mut Element) {
     if element.name() == "nvpair"
@@ -128,9 +147,7 @@ impl Journal {
             return was_up_to != version;
         }
         let after = unversioned(now);
-        let Some(mut reverse_patch) = diff::diff(&after, &unversioned(before)) else { return true };
-        reverse_patch.retain_children(|child| child.name() != "version");
-        hide_secrets(&mut reverse_patch);
+        let Some(reverse_patch) = reverse_patch(&unversioned(before), &after) else { return true };
         let text = |name: &str| now.get(name).unwrap_or_default().to_owned();
         let advanced = jobs::changed(before, now).filter_map(|id| jobs::record(now, id));
         let epoch_has_change =
@@ -147,16 +164,65 @@ impl Journal {
             size: reverse_patch.to_text().len(),
             reverse_patch,
         });
-        self.trim();
+        self.trim(&after);
         true
     }
 
-    fn trim(&mut self) {
-        let mut size: usize = self.changes.iter().map(|change| change.size).sum();
-        while self.changes.len() > CHANGES_MAX || size > TEXT_MAX {
+    fn size(&self) -> usize {
+        self.changes.iter().map(|change| change.size).sum()
+    }
+
+    fn trim(&mut self, now: &Element) {
+        // A merge reconstructs the configurations, so it waits until there is enough to merge.
+        if self.mergeable(ROUTINE_KEPT).count() >= ROUTINE_KEPT {
+            self.merge_routine(now, ROUTINE_KEPT);
+        }
+        if self.size() > TEXT_MAX {
+            self.merge_routine(now, 1);
+        }
+        let mut size = self.size();
+        let mut count = self.changes.iter().filter(|change| !change.is_routine()).count();
+        while count > CHANGES_MAX || size > TEXT_MAX {
             let Some(oldest) = self.changes.pop_front() else { return };
             size -= oldest.size;
+            count -= usize::from(!oldest.is_routine());
         }
+    }
+
+    /// The positions of the routine changes that another one follows, before the latest `kept`.
+    fn mergeable(&self, kept: usize) -> impl Iterator<Item = usize> {
+        let is_routine = |at: usize| self.changes[at].is_routine();
+        let end = self.changes.len().saturating_sub(kept + 1);
+        (0..end).filter(move |at| is_routine(*at) && is_routine(at + 1))
+    }
+
+    /// Merges each series of routine changes into its last one. They cannot be dropped, because
+    /// each patch applies to the result of the next.
+    fn merge_routine(&mut self, now: &Element, kept: usize) {
+        let Some(first) = self.mergeable(kept).next() else { return };
+        let mut walk = Walk { changes: self.changes.iter().rev(), after: now.clone() }
+            .take(self.changes.len() - first)
+            .enumerate()
+            .peekable();
+        let (mut merged, mut walked) = (Vec::new(), 0);
+        while let Some((age, Step { change, mut before, after })) = walk.next() {
+            let (mut change, is_merged) = (change.clone(), age >= kept && change.is_routine());
+            walked = age + 1;
+            while let Some((age, older)) = walk.next_if(|it| is_merged && it.1.change.is_routine())
+            {
+                (before, walked) = (older.before, age + 1);
+            }
+            if walked > age + 1 {
+                let Some(patch) = reverse_patch(&before, &after) else { continue };
+                (change.size, change.reverse_patch) = (patch.to_text().len(), patch);
+                change.note = MERGED.into();
+            }
+            merged.push(change);
+        }
+        // The changes before a patch that does not apply are of no use, and would never be merged.
+        let is_broken = walked < self.changes.len() - first;
+        self.changes.truncate(if is_broken { 0 } else { first });
+        self.changes.extend(merged.into_iter().rev());
     }
 
     /// Drops the changes that are newer than `cib`, which was loaded from disk. Returns `None` if
@@ -380,6 +446,42 @@ mod tests {
         let text = journal.to_xml().to_text();
         assert!(!text.contains("hunter"), "{text}");
         assert!(text.contains(HIDDEN), "{text}");
+    }
+
+    /// `writes` changes of agents follow each of an administrator.
+    fn with_agents(rounds: u32, writes: u32, padding: usize) -> (Journal, Element) {
+        let (mut journal, mut now) = (Journal::default(), cib(0, ""));
+        for n in 0..rounds * (writes + 1) {
+            let options = pair("a", &(n / (writes + 1)).to_string());
+            let value = format!("{n}{}", "x".repeat(padding));
+            let mut new = cib(n + 1, &format!("{options}<nodes id='{n}' a='{value}'/>"));
+            if n % (writes + 1) > 0 {
+                new.set("update-client", format!("crm_attribute@r{}", n % 2));
+            }
+            journal.record(&now, &new);
+            now = new;
+        }
+        (Journal::read(&journal.to_xml()), now)
+    }
+
+    #[test]
+    fn agents_do_not_push_out_other_changes() {
+        for (rounds, writes, padding) in [(2, 1100, 0), (500, 3, 0), (2, 150, 50_000)] {
+            let (journal, now) = with_agents(rounds, writes, padding);
+            let steps = Vec::from_iter(journal.walk(&now).unwrap());
+            assert!(steps.len() <= 2 * (rounds as usize + ROUTINE_KEPT), "{}", steps.len());
+            assert_eq!(steps[0].change.version.epoch, CibVersion::of(&now).epoch);
+            let manual = Vec::from_iter(steps.iter().filter(|it| it.change.client == "crm"));
+            assert_eq!(manual.len(), rounds as usize);
+            for (step, round) in manual.iter().zip((0..rounds).rev()) {
+                let id =
+                    |cib: &Element| cib.at(&["configuration", "nodes"])?.id()?.parse::<u32>().ok();
+                let n = round * (writes + 1);
+                assert_eq!((id(&step.before), id(&step.after)), (n.checked_sub(1), Some(n)));
+            }
+        }
+        let (journal, _) = with_agents(510, 1, 0);
+        assert_eq!(journal.changes().filter(|it| it.client == "crm").count(), CHANGES_MAX);
     }
 
     #[test]
