@@ -6,6 +6,8 @@
 
 use xml::Element;
 
+use crate::authors;
+
 pub const ELEMENT: &str = "quorate_jobs";
 pub const RECORD: &str = "job";
 /// The id of a record is this, followed by the name of its [`Kind`].
@@ -136,11 +138,16 @@ pub fn keep(old: &Element, new: &mut Element) {
     set(new, records(old).cloned().collect());
 }
 
-/// Removes the status section, except for the records.
+/// Removes the status section, except for the records, and that of [`authors`].
 pub fn drop_other_status(cib: &mut Element) {
     let all = records(cib).cloned().collect();
+    let written = authors::text(cib).map(str::to_owned);
     cib.retain_children(|it| it.name() != "status");
     set(cib, all);
+    if written.is_some() {
+        cib.child_or_new("status");
+        authors::set_text(cib, written.as_deref());
+    }
 }
 
 /// The ids of the records that were added, changed or removed.

@@ -8,6 +8,7 @@
 //! Source: `spec/cib.md`.
 
 pub mod acl;
+pub mod authors;
 pub mod connections;
 pub mod diff;
 pub mod digest;

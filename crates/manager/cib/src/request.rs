@@ -15,9 +15,11 @@ mod transaction;
 
 use std::sync::Arc;
 
+use base::author::Author;
 use xml::Element;
 
 use crate::acl;
+use crate::authors;
 use crate::diff::{configuration_changed, diff, same};
 use crate::digest;
 use crate::document::{empty, find_section};
@@ -49,6 +51,8 @@ pub struct Request<'a> {
     pub digest: Option<&'a str>,
     /// The input (a full copy from a peer) sets the version counters, so they are not incremented.
     pub counters_given: bool,
+    /// The input is a full copy from a peer that keeps the record of [`authors`].
+    pub authors_given: bool,
     /// The feature set to emulate where releases differ. CIB managers must use the DC's so that all
     /// copies stay equal. Tools that work on a file can pass `None`.
     pub feature_set: Option<FeatureSet>,
@@ -220,22 +224,18 @@ struct Change {
     new: Element,
     /// Something in `configuration` changed, or the record of a job.
     configuration: bool,
-    /// The change raises the epoch. It may not, even if `configuration` is true: see
-    /// [`Request::ignores_appended`].
-    raises_epoch: bool,
     /// The version before the automatic increment: the old one, unless the request set it.
     requested_version: CibVersion,
     upgrade_steps: Vec<Step>,
 }
 
 fn change(cib: &Arc<Element>, op: Op, request: &Request<'_>) -> Outcome {
-    let Change { mut new, configuration, raises_epoch, upgrade_steps, .. } =
-        match attempt(cib, op, request) {
-            Ok(Some(change)) => change,
-            Ok(None) => return Outcome::answer(None),
-            Err(refused) => return refused,
-        };
-    let diff = finish_change(cib, &mut new, raises_epoch, request);
+    let Change { mut new, configuration, upgrade_steps, .. } = match attempt(cib, op, request) {
+        Ok(Some(change)) => change,
+        Ok(None) => return Outcome::answer(None),
+        Err(refused) => return refused,
+    };
+    let diff = finish_change(cib, &mut new, configuration, request);
     match validate_change(cib, new, request.section != "status") {
         Ok(document) => Outcome {
             document: Some(document),
@@ -257,6 +257,12 @@ fn attempt(cib: &Arc<Element>, op: Op, request: &Request<'_>) -> Result<Option<C
     if op != Op::Patch && !request.counters_given && jobs::differ(cib, &new) {
         jobs::keep(cib, &mut new);
     }
+    // Another peer may still pass on the record that it once received.
+    let takes_authors =
+        request.authors_given || request.counters_given && authors::text(cib).is_none();
+    if !takes_authors {
+        authors::set_text(&mut new, authors::text(cib));
+    }
     request.check_rights(cib, &mut new).map_err(Outcome::failed)?;
     let changes_jobs = jobs::differ(cib, &new);
     check_versions(cib, &new).map_err(Outcome::failed)?;
@@ -274,16 +280,19 @@ fn attempt(cib: &Arc<Element>, op: Op, request: &Request<'_>) -> Result<Option<C
     if !(request.counters_given || request.has(call::INHIBIT_BCAST)) {
         raise_counters(&mut new, raises_epoch);
     }
-    Ok(Some(Change { new, configuration, raises_epoch, requested_version, upgrade_steps }))
+    Ok(Some(Change { new, configuration, requested_version, upgrade_steps }))
 }
 
-/// Creates the patch. If the change raises the epoch, also records its time and author in `new`.
+/// Creates the patch. For a change of the configuration, also records its time and author in `new`.
 fn finish_change(
     cib: &Element,
     new: &mut Element,
-    raises_epoch: bool,
+    configuration: bool,
     request: &Request<'_>,
 ) -> Option<Element> {
+    if configuration && !request.counters_given {
+        authors::note(cib, new, Author::of(request.client.unwrap_or_default()));
+    }
     let mut patch = diff(cib, new);
     if request.want_digest
         && let Some(patch) = &mut patch
@@ -291,7 +300,7 @@ fn finish_change(
     {
         patch.set("digest", digest);
     }
-    if raises_epoch && !request.has(call::NO_MTIME) {
+    if configuration && !request.has(call::NO_MTIME) {
         stamp(new, request);
     }
     patch

@@ -8,6 +8,9 @@ use std::sync::Arc;
 use cib::{CibVersion, FeatureSet, ResultCode, digest, schema};
 use xml::Element;
 
+/// Marks a full copy whose sender keeps the record of [`cib::authors`].
+pub const KEEPS_AUTHORS: &str = "quorate_authors";
+
 /// The cluster's feature set, which the DC writes into the CIB.
 pub fn cluster_feature_set(document: &Element) -> FeatureSet {
     FeatureSet::of(document).unwrap_or(FeatureSet::MIN).within_supported()
@@ -218,6 +221,7 @@ pub fn full_copy(request: &Element, requester: &str, document: &Arc<Element>) ->
         copy.set("original_cib_op", op);
     }
     copy.set("cib_update", "true");
+    copy.set(KEEPS_AUTHORS, "true");
     let set = cluster_feature_set(document);
     copy.set("crm_feature_set", set.to_string());
     if let Some(digest) = digest::common(document, set) {

@@ -118,6 +118,7 @@ impl Based {
             schema_max: message.get("cib_schema_max"),
             digest: message.get("digest"),
             counters_given: is_copy,
+            authors_given: is_copy && message.has(messages::KEEPS_AUTHORS),
             feature_set: Some(messages::cluster_feature_set(document)),
             origin: message.get("src"),
             client: message.get("cib_clientname"),
