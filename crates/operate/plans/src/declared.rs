@@ -10,6 +10,7 @@ mod tests;
 
 use std::collections::BTreeMap;
 
+use admin::review::Force;
 use cib::merge;
 use crm_language::embedded::{self, Scope};
 use status::secrets::{Secrets, without_status};
@@ -63,6 +64,8 @@ pub struct File<'a> {
     pub prune: bool,
     /// The values of placeholders. One that is missing keeps its current value.
     pub secrets: &'a BTreeMap<String, String>,
+    /// Whether to overwrite and prune what agents have written.
+    pub force: Force,
 }
 
 /// Makes `cib` equal to the file. Returns the new CIB and warnings.

@@ -245,7 +245,8 @@ impl Draft<'_> {
             Op::Apply { text, prune, secrets } => {
                 require_storable("/text", text)?;
                 secrets.values().try_for_each(|value| require_storable("/secrets", value))?;
-                let file = declared::File { content: text, prune: *prune, secrets };
+                let file =
+                    declared::File { content: text, prune: *prune, secrets, force: self.force };
                 self.accept_result(declared::apply(self.host, &self.cib, &file, self.secrets)?);
                 Ok(())
             }

@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use admin::review::Force;
 use admin::source::CibLocation;
 use plans::Local;
 use plans::declared::{File, Format, apply, export};
@@ -18,8 +19,8 @@ fn long_an_export_has_no_difference_from_its_cluster() {
             let secrets = admin::secrets::of(&[&cib]);
             cases += 1;
             for format in [Format::Text, Format::Xml] {
-                let file =
-                    File { content: &export(&cib, format, &secrets), prune: true, secrets: &none };
+                let content = &export(&cib, format, &secrets);
+                let file = File { content, prune: true, secrets: &none, force: Force::No };
                 if !apply(&host, &cib, &file, &secrets).is_ok_and(|(applied, _)| applied == cib) {
                     wrong.push(format!("{} as {format:?}", path.display()));
                 }

@@ -20,7 +20,7 @@ fn try_apply(
     secrets: &[(&str, &str)],
 ) -> Result<(Element, Vec<String>)> {
     let secrets = &secrets.iter().map(|(a, b)| ((*a).into(), (*b).into())).collect();
-    let file = File { content, prune, secrets };
+    let file = File { content, prune, secrets, force: Force::No };
     apply(&Local(CibLocation::local()), cib, &file, &Secrets::default())
 }
 
