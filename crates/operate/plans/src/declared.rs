@@ -1,14 +1,17 @@
 //! The configuration as a file: [`export`] writes it, and the operation `apply` makes the cluster
 //! equal to it.
 //!
-//! Both work on the *declared* part of the configuration, which is all that [`owned`] leaves.
+//! Both work on the *declared* part of the configuration, which is all that [`owned`] and
+//! [`agents`] leave.
 
+mod agents;
+mod exported;
 mod owned;
 mod placeholders;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use admin::review::Force;
 use cib::merge;
@@ -26,8 +29,9 @@ const NODES: [&str; 2] = ["configuration", "nodes"];
 
 /// The declared configuration, with a placeholder for each secret.
 pub fn export(cib: &Element, format: Format, secrets: &Secrets) -> String {
-    let cib = admin::stop_marks::without(cib);
-    let (mut declared, _) = placeholders::mask(&owned::without(&cib), secrets);
+    let declared = owned::without(&admin::stop_marks::without(cib));
+    let declared = agents::without(&declared, &agents::omitted(cib, &declared));
+    let (mut declared, _) = placeholders::mask(&declared, secrets);
     owned::remove_leftovers(&mut declared);
     // Another cluster has other node ids, and nodes add themselves.
     if let Some(nodes) = declared.at_mut(&NODES) {
@@ -40,8 +44,9 @@ pub fn export(cib: &Element, format: Format, secrets: &Secrets) -> String {
             }
         }
     }
+    let comment = exported::comment(cib, &declared, format);
     if format == Format::Text {
-        return embedded::show(declared, &[], format).unwrap_or_default();
+        return embedded::show(declared, &[], format).unwrap_or_default() + &comment;
     }
     let configuration = declared.child_or_new("configuration");
     // The order of resources decides ties in the scheduler, and that of sets their precedence.
@@ -55,7 +60,7 @@ pub fn export(cib: &Element, format: Format, secrets: &Secrets) -> String {
             });
         }
     }
-    configuration.to_pretty()
+    configuration.to_pretty() + &comment
 }
 
 /// A file to apply.
@@ -80,24 +85,37 @@ pub fn apply(
     };
     let is_xml = file.content.trim_start_matches('\u{feff}').trim_start().starts_with('<');
     let format = if is_xml { Format::Xml } else { Format::Text };
-    let (mut base, current) = placeholders::mask(&owned::without(cib), secrets);
+    let (content, exported) = exported::split(cib, file.content);
+    let declared = owned::without(cib);
+    let (mut base, mut current) = placeholders::mask(&declared, secrets);
     let load = |base: &Element, scope| {
         let (mut loaded, mut notes) =
-            embedded::load_objects(base.clone(), file.content, format, scope)?;
+            embedded::load_objects(base.clone(), &content, format, scope)?;
         notes.extend(keep_nodes(base, &mut loaded));
         Ok((owned::without(&loaded), notes))
     };
     let scope = if file.prune { Scope::All } else { Scope::Update };
     let (first, _) = load(&base, scope).map_err(refused)?;
     owned::remove_unnamed(&mut base, &first);
-    let (mut wanted, mut notes) = load(&base, scope).map_err(refused)?;
+    let (left, left_notes) = match file.force {
+        Force::Yes => (BTreeSet::new(), Vec::new()),
+        Force::No => agents::left_alone(cib, (&base, &first), &exported),
+    };
+    if !left.is_empty() {
+        // The names of placeholders and the order of sets must be those of an export.
+        (base, current) = placeholders::mask(&agents::without_pairs(&declared, &left), secrets);
+        owned::remove_unnamed(&mut base, &first);
+    }
+    let (wanted, mut notes) = load(&base, scope).map_err(refused)?;
+    let mut wanted = agents::without(&wanted, &left);
+    notes.extend(left_notes);
     // A file that needs objects of the cluster cannot be loaded alone, and then has no such note.
     if !file.prune
-        && let Ok((mut pruned, _)) = load(&base, Scope::All)
+        && let Ok((pruned, _)) = load(&base, Scope::All)
         // A file without any of the cluster's options and defaults is meant as a part.
         && (has_options(&pruned) || !has_options(&base))
     {
-        let mut kept = wanted.clone();
+        let (mut kept, mut pruned) = (wanted.clone(), agents::without(&pruned, &left));
         owned::remove_unnamed(&mut kept, &pruned);
         [&mut kept, &mut pruned].into_iter().for_each(owned::remove_empty_sets);
         let extra = changed_objects(&kept, &pruned);
@@ -106,6 +124,7 @@ pub fn apply(
             format!("The file lacks these objects, or parts of them: {ids}. --prune removes those.")
         }));
     }
+    let mut base = agents::without(&base, &left);
     let mut values = current.clone();
     values.extend(file.secrets.clone());
     placeholders::fill(&mut base, &current, None).map_err(refused)?;

@@ -35,7 +35,7 @@ pub fn command() -> Command {
             value("secrets", ' ', "FILE", "lines NAME=VALUE for ${secret:NAME} (default: the environment)"),
             value("settle", ' ', "TIME", "how long the services must keep running (default: one monitor, at least 5s)"),
             value("timeout", ' ', "TIME", "when to judge a cluster that is still busy (default 10min)"),
-            flag("force", ' ', "commit despite an invalid value, a missing agent, or broken fencing"),
+            flag("force", ' ', "commit despite an invalid value, a missing agent, or broken fencing; overwrite what agents wrote"),
             cli::json(),
         ])
         .after_help(

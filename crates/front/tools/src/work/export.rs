@@ -7,8 +7,8 @@ use plans::declared::{self, Format};
 pub fn command() -> Command {
     cli::command("export", "print the configuration as a file for `quorate apply`")
         .before_help(
-            "The file has ${secret:NAME} instead of each secret. It omits what the cluster and its\n\
-             operators own, such as standby, API tokens and the constraints of moves.",
+            "The file has ${secret:NAME} instead of each secret. It omits what the cluster, its\n\
+             agents and operators own, such as standby, API tokens and the constraints of moves.",
         )
         .arg(flag("xml", ' ', "print XML instead of the crm language"))
 }

@@ -33,7 +33,7 @@ fn resource_ids(cib: &Element) -> BTreeSet<&str> {
 }
 
 /// Removes pairs from the sets of `owner`, and the sets that become empty by that.
-fn remove_pairs(owner: &mut Element, is_selected: impl Fn(&Element, &Element) -> bool) {
+pub(super) fn remove_pairs(owner: &mut Element, is_selected: impl Fn(&Element, &Element) -> bool) {
     let mut emptied = Vec::new();
     for set in owner.children_mut().filter(|it| is_set(it) && !it.is_leaf()) {
         let head = set.clone();

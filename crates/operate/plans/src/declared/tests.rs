@@ -5,6 +5,8 @@ use super::*;
 use crate::fixture::{self, load};
 use crate::{Local, Op, propose};
 
+mod agents;
+
 const FILE: &str = "node n1 attributes site=a\n\
     primitive db ocf:test:Db params password=hunter22 port=1\n\
     primitive web ocf:test:Web\nproperty stonith-enabled=false\n";

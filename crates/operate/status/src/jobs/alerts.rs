@@ -30,6 +30,11 @@ fn support<'a>(cib: &'a Element, id: &str) -> impl Iterator<Item = Option<bool>>
     })
 }
 
+/// Whether the CIB is that of a running cluster whose online nodes all support records.
+pub fn all_support_records(cib: &Element) -> bool {
+    support(cib, "").min().flatten() == Some(true)
+}
+
 /// The remote and guest nodes, without those of bundles.
 fn remote_nodes(cib: &Element) -> HashSet<&str> {
     let resources = cib.at(&["configuration", "resources"]).into_iter();
