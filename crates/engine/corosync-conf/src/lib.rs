@@ -2,6 +2,7 @@
 //! [`cmap`] keys. [`totem`], [`timing`], [`identity`] and [`logging`] turn the keys into settings.
 //! [`text`] edits a file while preserving comments and layout, [`file`](mod@file) replaces it, and
 //! [`key`] generates the cluster key. [`timeouts`] derives those of the witness and of fencing.
+//! [`loaded`] compares a file with a running engine.
 //!
 //! The reading code does no I/O. It gets files and host information through traits and arguments,
 //! which [`machine`] implements for the real host.
@@ -21,6 +22,7 @@ pub mod key;
 pub mod keys;
 pub mod knet;
 pub mod lexer;
+pub mod loaded;
 pub mod logging;
 pub mod machine;
 pub mod nozzle;

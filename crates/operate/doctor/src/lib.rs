@@ -16,6 +16,7 @@ mod dlm;
 pub mod facts;
 pub mod finding;
 mod gather;
+mod loaded;
 pub mod packet;
 mod probe;
 #[cfg(test)]
@@ -28,6 +29,7 @@ pub mod token;
 
 pub use command::{command, run};
 pub use gather::measurements_keys;
+pub use loaded::differences_from_engine;
 
 use std::path::Path;
 

@@ -10,6 +10,7 @@ use base::paths::WITNESS_CREDENTIALS;
 use corosync_client::cfg::Cfg;
 use corosync_client::{CsError, retry};
 use corosync_conf::accepted::{self, Accepted};
+use corosync_conf::machine::read_config;
 use corosync_conf::{file, key};
 
 use crate::error::Error;
@@ -47,7 +48,31 @@ pub(crate) fn require_conf(expected: &[u8]) -> Result<(), Error> {
     )))
 }
 
+/// A job takes its nodes from the file, and makes the engines load it.
+pub(crate) fn require_loaded() -> Result<(), Error> {
+    let mut differences = doctor::differences_from_engine(&read_config(file::PATH.path())?)
+        .map_err(|error| {
+            Error::Unknown(format!(
+                "cannot compare {} with the running corosync ({error}); check `systemctl status \
+                 corosync`",
+                file::PATH
+            ))
+        })?;
+    differences.retain(|it| it.is_reloaded() || it.affects_membership());
+    if differences.is_empty() {
+        return Ok(());
+    }
+    Err(Error::Refused(format!(
+        "{} differs from what the running corosync has loaded, in {}. Nothing was changed. If the \
+         file is outdated, restore it, for example with `crm corosync push` on a node with the \
+         correct one. If the edit is intended, first load it with `corosync-cfgtool -R`",
+        file::PATH,
+        Vec::from_iter(differences.iter().map(ToString::to_string)).join(", ")
+    )))
+}
+
 pub(crate) fn check(host: &dyn Host, job: &Job, secrets: Option<&Secrets>) -> Result<(), Error> {
+    require_loaded()?;
     let Some((old, others)) = job.confs.split_first() else { return Ok(()) };
     require_conf(old)?;
     let new_key = secrets.filter(|_| job.secret_kind == Some(SecretKind::ClusterKey));

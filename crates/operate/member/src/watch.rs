@@ -9,7 +9,6 @@ use status::job_summary::JobSummary;
 use status::model::Time;
 
 use crate::cluster::Cluster;
-use crate::earlier;
 use crate::error::Error;
 use crate::group::random;
 use crate::host::Host;
@@ -18,6 +17,7 @@ use crate::message::{Force, JobMessage};
 use crate::nodes::names;
 use crate::published::Published;
 use crate::service::{ABSENCE_MAX, RESTART_MAX, STEP_MAX};
+use crate::{earlier, install};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(25);
 /// A shorter delay is not reported. A new link needs that long to connect.
@@ -48,6 +48,7 @@ pub fn run_until(
         let serial = wait_for_other_job(progress)?.rank.serial.saturating_add(1);
         let id = JobId(u32::from_ne_bytes(random()?));
         let planned = Cluster::connect().and_then(|mut cluster| {
+            install::require_loaded()?;
             let job = plan(&mut cluster)?;
             let changes = job.confs.iter().skip(1);
             changes.rev().try_for_each(|it| corosync_conf::proxmox::check_change(Some(it)))?;

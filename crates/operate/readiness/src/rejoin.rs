@@ -66,15 +66,17 @@ fn enabled_units(units: &Units, is_remote: bool) -> Vec<Note> {
 fn files() -> Result<Vec<Note>, String> {
     let statistics =
         Cmap::connect_to(cmap::Map::Stats).and_then(|mut it| it.entries(fingerprint::PREFIX));
-    let (Ok(running @ [_, ..]), Ok(mut engine)) = (statistics.as_deref(), Cmap::connect()) else {
-        return Ok(vec![
-            Unchecked.note("the files of corosync, which does not report its settings"),
-        ]);
+    let unchecked = Unchecked.note("the files of corosync, which does not report its settings");
+    let Ok(running @ [_, ..]) = statistics.as_deref() else { return Ok(vec![unchecked]) };
+    let file = read_config(COROSYNC_CONF.path())?;
+    let Ok(differences) = doctor::differences_from_engine(&file) else {
+        return Ok(vec![unchecked]);
     };
     let mut map = Map::new();
-    for (key, value) in read_config(COROSYNC_CONF.path())?.keys {
+    for (key, value) in file.keys {
         map.put(&key, value);
     }
+    // The key, and the addresses behind names, can change although `corosync.conf` does not.
     let stored = totem::read(&mut map, &Machine, &mut Vec::new())?;
     let differs = |it: &fingerprint::Fingerprint| {
         let is_same_setting = |key: &str| key.strip_prefix(fingerprint::PREFIX) == Some(it.name);
@@ -82,16 +84,13 @@ fn files() -> Result<Vec<Note>, String> {
             .iter()
             .any(|(key, value)| is_same_setting(key) && value.as_i128() != Some(it.value.into()))
     };
-    let mut subjects =
-        Vec::from_iter(fingerprint::of(&stored).into_iter().filter(differs).map(|it| it.subject));
-    let (provider, version) = ("quorum.provider", "totem.config_version");
-    if engine.get_str(provider).is_ok_and(|it| it.is_some()) && map.get_text(provider).is_none() {
-        subjects.push(provider);
-    }
-    let in_use = engine.entries(version).ok().and_then(|it| it.first()?.1.as_i128());
-    if map.get_u64(version).is_some_and(|it| it > 0 && Some(it.into()) < in_use) {
-        subjects.push(version);
-    }
-    let note = |it| Fails.note(format!("{it} on disk differs from that of the running corosync"));
-    Ok(subjects.into_iter().map(note).collect())
+    let derived = fingerprint::of(&stored).into_iter().filter(differs);
+    let derived = derived.map(|it| (Fails, it.subject.to_owned()));
+    let settings = differences
+        .iter()
+        .map(|it| (if it.affects_membership() { Fails } else { Risk }, it.to_string()));
+    let notes = derived.chain(settings).map(|(verdict, subject)| {
+        verdict.note(format!("{subject} on disk differs from that of the running corosync"))
+    });
+    Ok(notes.collect())
 }

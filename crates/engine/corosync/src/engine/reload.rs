@@ -4,6 +4,7 @@
 
 use base::Time;
 use base::log::Priority;
+use corosync_conf::loaded::FIXED;
 
 use super::{Ctx, Engine, Output, ctx};
 use crate::cmap::{Map, Value};
@@ -11,25 +12,6 @@ use crate::config::parse::Parsed;
 use crate::wire::CsError;
 
 impl Engine {
-    /// Keys that a reload cannot change.
-    const FIXED: &'static [&'static str] = &[
-        "totem.version",
-        "totem.threads",
-        "totem.ip_dscp",
-        "totem.ip_version",
-        "totem.rrp_mode",
-        "totem.netmtu",
-        "totem.transport",
-        "totem.cluster_name",
-        "quorum.provider",
-        "system.move_to_root_cgroup",
-        "system.allow_knet_handle_fallback",
-        "system.sched_rr",
-        "system.priority",
-        "system.qb_ipc_type",
-        "system.state_dir",
-    ];
-
     pub(super) fn on_reload(
         &mut self,
         now: Time,
@@ -98,7 +80,7 @@ impl Engine {
         for (key, value) in parsed.keys {
             new.put(&key, value);
         }
-        for key in Self::FIXED {
+        for key in FIXED {
             let (old, wanted) = (self.map.get(key).cloned(), new.get(key).cloned());
             if wanted.is_some() && wanted != old {
                 ctx!(self, now).notice(

@@ -23,7 +23,7 @@ pub struct Files {
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Step {
-    /// Each node checks that it has the job's first `corosync.conf`, and could use the others.
+    /// Each node checks that it runs with the job's first `corosync.conf`, and could use the others.
     Check,
     Install(Files),
     Reload,

@@ -1,0 +1,19 @@
+//! Reads what the local engine has loaded, and compares `corosync.conf` with it.
+
+use corosync_client::CsError;
+use corosync_client::cmap::Cmap;
+use corosync_conf::loaded::{self, Difference, Keys};
+use corosync_conf::parse::Parsed;
+
+/// # Errors
+/// The engine does not respond.
+pub fn differences_from_engine(file: &Parsed) -> Result<Vec<Difference>, CsError> {
+    let (mut cmap, mut engine) = (Cmap::connect()?, Keys::new());
+    for section in loaded::SECTIONS {
+        for (key, value) in cmap.entries(section)? {
+            let number = value.as_i128().map(|it| it.to_string());
+            engine.extend(number.or(value.as_str().map(Into::into)).map(|text| (key, text)));
+        }
+    }
+    Ok(loaded::differences(&loaded::keys_of(file), &engine))
+}
