@@ -180,9 +180,12 @@ impl Corosync {
                 nodes.insert(id, name.map(str::to_owned));
             }
         }
-        // Without a node list, only the runtime keys name the members.
-        for (key, _) in self.cmap.keys("runtime.members.")? {
-            if let Some(id) = key.split('.').nth(2).and_then(|id| id.parse().ok()) {
+        // Without a node list, only the runtime keys name the nodes. They outlast a node's removal.
+        let has_list = !nodes.is_empty();
+        for (key, value) in self.cmap.entries("runtime.members.")? {
+            if let Some(id) = key.split('.').nth(2).and_then(|id| id.parse().ok())
+                && (!has_list || value.as_str() == Some("joined"))
+            {
                 nodes.entry(id).or_default();
             }
         }
