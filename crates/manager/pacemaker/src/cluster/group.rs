@@ -157,8 +157,17 @@ impl Group {
             Err(why) => return vec![Event::Refused { from, why }],
         };
         let claimed = Some(decoded.sender_name.as_str()).filter(|name| !name.is_empty());
-        let configured = self.names.get(&from).map(String::as_str);
-        self.peers.ensure(from, claimed.or(configured));
+        match claimed {
+            Some(name) => self.peers.claim(from, name),
+            None => _ = self.peers.ensure(from, self.names.get(&from).map(String::as_str)),
+        }
+        // The next group change would bring the old name back to a peer that was removed.
+        if let (Some(listed), Some(name)) =
+            (self.names.get_mut(&from), self.peers.get(from).and_then(|it| it.name.as_ref()))
+            && claimed == Some(name)
+        {
+            listed.clone_from(name);
+        }
         let mut events = self.take_peer_events();
         let name = match claimed {
             Some(name) => name.to_owned(),

@@ -90,7 +90,7 @@ pub struct PeerChange {
 /// Which fact about a peer changed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Change {
-    /// Its name became known.
+    /// Its name became known, or has changed.
     Name,
     /// The membership changed from this value.
     State(Option<State>),
@@ -160,6 +160,16 @@ impl PeerCache {
             self.changed(id, Change::Name);
         }
         self.peers.entry(id).or_insert_with(|| Peer::new(id, None))
+    }
+
+    /// Records the name with which a peer sends its messages. The peer drops those for any other
+    /// name, so this one replaces a known name, unless an active peer has it.
+    pub fn claim(&mut self, id: NodeId, name: &str) {
+        let is_taken = self.by_name(name).is_some_and(|it| it.id == id || it.is_active());
+        if let Some(peer) = self.peers.get_mut(&id).filter(|_| !is_taken && !name.is_empty()) {
+            peer.name = None;
+        }
+        self.ensure(id, Some(name));
     }
 
     /// Returns whether the name is new.

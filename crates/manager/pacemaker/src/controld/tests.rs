@@ -514,6 +514,28 @@ fn the_next_node_takes_over_from_a_dead_dc() {
 }
 
 #[test]
+fn a_node_that_returns_under_a_new_name_joins() {
+    let mut cluster = Cluster::new(3);
+    cluster.start();
+    cluster.wait(Duration::from_secs(1));
+    cluster.crash(2);
+    cluster.wait(Duration::from_secs(1));
+    let mut node = Node::new(3, 203, 3);
+    let names = [(1, "n1"), (2, "n2"), (3, "db3")].map(|(id, name)| (NodeId(id), name.into()));
+    node.core.group = Group::new(node.address, "db3", false);
+    node.core.group.set_names(names.into());
+    node.core.handle_input(cluster.now(), Input::Start);
+    cluster.nodes[2] = node;
+    cluster.drain(2);
+    cluster.membership(&[]);
+    cluster.wait(Duration::from_secs(2));
+    assert_eq!(cluster.states(), [State::Idle, State::NotDc, State::NotDc]);
+    let written = cluster.nodes[0].cib.iter().filter_map(|request| request.data.as_ref());
+    let mut nodes = written.flat_map(Element::descendants).filter(|it| it.name() == "node");
+    assert!(nodes.any(|it| (it.id(), it.get("uname")) == (Some("3"), Some("db3"))));
+}
+
+#[test]
 fn a_node_missing_from_the_ring_is_marked_lost() {
     let mut cluster = Cluster::new(3);
     let member = |id: u32, more: &str| {

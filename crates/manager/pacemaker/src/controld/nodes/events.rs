@@ -91,6 +91,11 @@ impl Nodes {
             self.lost(now.mono, id);
         }
         let appeared = match *what {
+            // The peer has dropped the offer, which was addressed to its former name.
+            Change::Name if peer.is_active() && self.phase(id) == Phase::Welcomed => {
+                self.node(id).phase = Phase::None;
+                true
+            }
             Change::Name => return events,
             Change::State(was) => {
                 if is_member {
