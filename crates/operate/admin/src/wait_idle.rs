@@ -63,18 +63,18 @@ pub fn until_idle(
 pub struct Dc {
     is_asked: bool,
     controller: Option<Controld>,
-    created: Instant,
 }
 
 impl Dc {
     /// `is_asked` is false for a CIB that is not the local cluster's.
     pub fn new(is_asked: bool) -> Dc {
-        Dc { is_asked, controller: None, created: Instant::now() }
+        Dc { is_asked, controller: None }
     }
 
-    /// The monotonic time for [`Idle::observe`].
+    /// The monotonic time for [`Idle::observe`]. All processes of a host share its origin.
     pub fn now(&self) -> base::Time {
-        base::Time::ZERO + self.created.elapsed()
+        let now = rustix::time::clock_gettime(rustix::time::ClockId::Monotonic);
+        base::Time::ZERO + Duration::try_from(now).unwrap_or_default()
     }
 
     /// # Errors

@@ -46,6 +46,10 @@ impl Deletion {
         (Deletion(Deferred::new(stops, (&seen.cib, wanted), force)), marked)
     }
 
+    pub(crate) fn since(&self) -> Time {
+        self.0.stops.since
+    }
+
     pub fn next(&self, seen: &Seen) -> Step {
         self.step(seen, self.0.next(seen))
     }
@@ -98,7 +102,7 @@ impl Begun {
         let (deletion, change) = (&self.deletion, &self.deletion.0);
         let (mut why, mut is_written) = (None, false);
         while !is_written {
-            if watch.seen.now > after(change.stops.deadline, OVERDUE_S) {
+            if change.stops.is_overdue(&watch.seen) {
                 let detail = format!("The stop of {} has not ended in time.", self.names());
                 return Err(Error::new(ErrorKind::Busy, detail)
                     .with_help("`quorate status` shows why, and `quorate jobs` what is left."));

@@ -62,7 +62,7 @@ pub struct FailoverTest {
     pub origin: String,
     pub began: Time,
     pub stage: Stage,
-    since: Time,
+    pub(crate) since: Time,
     timeout_s: u32,
     involved: Vec<Involved>,
     /// The node that the test's constraint names.
@@ -324,9 +324,8 @@ impl FailoverTest {
         ))
     }
 
-    /// After a step of the clock in either direction, the time counts as passed.
     fn has_lasted(&self, seen: &Seen, seconds: u32) -> bool {
-        seen.now.ms().abs_diff(self.since.ms()) >= u64::from(seconds) * 1000
+        seen.has_lasted(self.since, seconds)
     }
 
     fn is_idle_for(&self, seen: &Seen, seconds: u32) -> bool {

@@ -15,6 +15,7 @@ use cib::{CibVersion, merge};
 use status::model::Time;
 use xml::Element;
 
+use crate::ages::Ages;
 use crate::error::{Error, ErrorKind, Result};
 use crate::{Effect, Local, Seen, effects};
 
@@ -46,6 +47,10 @@ pub(crate) const OVERDUE_S: u32 = 60;
 
 pub(crate) fn after(now: Time, seconds: u32) -> Time {
     Time::from_s(now.s() + i64::from(seconds))
+}
+
+pub(crate) fn before(deadline: Time, seconds: u32) -> Time {
+    Time::from_s(deadline.s() - i64::from(seconds))
 }
 
 /// Follows "Waiting for".
@@ -86,6 +91,8 @@ pub struct Watch {
     dc: Dc,
     dc_state: DcState,
     idle: Idle,
+    ages: Ages,
+    shares_ages: bool,
     pub seen: Seen,
 }
 
@@ -96,10 +103,28 @@ impl Watch {
         let seen = read(location, &mut source)?;
         let (location, read_at) = (location.clone(), Instant::now());
         let (dc, dc_state, idle) = (Dc::new(source.is_local()), DcState::Unknown, Idle::default());
-        let mut watch =
-            Watch { location, source, read_at, polled_at: read_at, dc, dc_state, idle, seen };
+        let ages = if source.is_local() { Ages::load() } else { Ages::default() };
+        let (polled_at, shares_ages) = (read_at, false);
+        let mut watch = Watch {
+            location,
+            source,
+            read_at,
+            polled_at,
+            dc,
+            dc_state,
+            idle,
+            ages,
+            shares_ages,
+            seen,
+        };
         watch.observe(true);
         Ok(watch)
+    }
+
+    /// From now on, the other processes of this node learn when this one first saw each stage.
+    pub(crate) fn share_ages(&mut self) {
+        self.shares_ages = true;
+        self.ages.store();
     }
 
     /// Updates `seen`, at most four times in each second.
@@ -126,6 +151,12 @@ impl Watch {
         }
         (self.seen.now, self.polled_at) = (Time::now(), Instant::now());
         self.seen.observe(&mut self.idle, self.dc.now(), self.dc_state);
+        if self.source.is_live()
+            && self.ages.observe(self.dc.now(), &mut self.seen)
+            && self.shares_ages
+        {
+            self.ages.store();
+        }
     }
 
     fn reread(&mut self) -> Result<()> {
@@ -171,8 +202,8 @@ impl Watch {
 
     /// Returns false if the cluster is still busy after `timeout_s`.
     pub fn until_idle(&mut self, timeout_s: u32, waiting: &mut dyn FnMut(&str)) -> Result<bool> {
-        let deadline = after(Time::now(), timeout_s);
-        while !self.seen.is_idle_for(QUIET) && self.seen.now < deadline {
+        let began = Instant::now();
+        while !self.seen.is_idle_for(QUIET) && began.elapsed().as_secs() < timeout_s.into() {
             if self.seen.idle_for.is_none() {
                 waiting(&self.seen.activity());
             }

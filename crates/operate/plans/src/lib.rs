@@ -7,6 +7,7 @@
 //! have filtered.
 
 mod affected;
+pub mod ages;
 pub mod arrivals;
 mod commands;
 pub mod commit;

@@ -7,7 +7,7 @@ use status::model::Time;
 use xml::Element;
 
 use crate::error::{Error, ErrorKind, Result};
-use crate::jobs::{OVERDUE_S, QUIET, Step, after};
+use crate::jobs::{OVERDUE_S, QUIET, Step, after, before};
 use crate::trial::Trial;
 use crate::{Seen, staying};
 
@@ -93,6 +93,10 @@ impl Relocation {
         Ok(notes)
     }
 
+    pub(crate) fn since(&self) -> Time {
+        before(self.deadline, TIMEOUT_S)
+    }
+
     fn end(&self, cib: &mut Element) {
         Relocation::remove(cib);
         if let Some(all) = cib.at_mut(&CONSTRAINTS) {
@@ -108,7 +112,8 @@ impl Relocation {
     pub fn next(&self, seen: &Seen) -> Step {
         // The constraint also selects the first node of a new service.
         let is_early = Trial::of(&seen.cib).ok().flatten().is_some_and(|it| it.delays_starts());
-        match !is_early && seen.is_idle_for(QUIET) || seen.can_decide() && seen.now >= self.deadline
+        match !is_early && seen.is_idle_for(QUIET)
+            || seen.can_decide() && seen.has_lasted(self.since(), TIMEOUT_S)
         {
             true => self.cancel(seen),
             false => Step::Wait(seen.activity()),

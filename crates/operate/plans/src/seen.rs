@@ -15,6 +15,7 @@ use status::secrets::Secrets;
 use xml::Element;
 
 use crate::NotRunning;
+use crate::ages::Ages;
 use crate::jobs::JOIN;
 
 pub struct Seen {
@@ -24,6 +25,7 @@ pub struct Seen {
     /// For how long the cluster has been idle.
     pub idle_for: Option<Duration>,
     pub(crate) dc: DcState,
+    pub(crate) ages: Ages,
 }
 
 /// How many instances of a service run, and how many of them are promoted.
@@ -70,7 +72,8 @@ impl Seen {
         let mut readings = Readings { as_of: now, ..Readings::of_cib(cib.clone(), node) };
         readings.observed.votes = votes;
         let (model, _) = readings.evaluate(Some(&cib), secrets, |_| {});
-        let mut seen = Seen { cib, model, now, idle_for: None, dc: DcState::NotAsked };
+        let ages = Ages::default();
+        let mut seen = Seen { cib, model, now, idle_for: None, dc: DcState::NotAsked, ages };
         seen.observe(&mut Idle::default(), base::Time::ZERO, DcState::NotAsked);
         seen
     }

@@ -19,7 +19,7 @@ use status::model::{ResourceState, Time, build};
 use xml::Element;
 
 use crate::error::{Error, ErrorKind, Result};
-use crate::jobs::after;
+use crate::jobs::{OVERDUE_S, after, before};
 use crate::{NotRunning, Seen, simulate};
 
 /// A resource that is still active after the cluster has been idle for this time cannot stop.
@@ -175,7 +175,7 @@ fn is_in_use(cib: &Element, ids: &[String], now: Time) -> bool {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Stops {
     pub resources: Vec<String>,
-    since: Time,
+    pub since: Time,
     /// The job counts as stuck after this time, but goes on: no clock may delete what still runs.
     pub deadline: Time,
 }
@@ -203,7 +203,12 @@ impl Stops {
 
     /// The stops of release 0.4.0, which stores only their deadline.
     pub fn until(resources: Vec<String>, deadline: Time, timeout_s: u32) -> Stops {
-        Stops { resources, since: Time::from_s(deadline.s() - i64::from(timeout_s)), deadline }
+        Stops { resources, since: before(deadline, timeout_s), deadline }
+    }
+
+    pub fn is_overdue(&self, seen: &Seen) -> bool {
+        let limit_s = self.deadline.s().abs_diff(self.since.s()).saturating_add(OVERDUE_S.into());
+        seen.age(self.since).as_secs() > limit_s
     }
 
     pub fn names(&self) -> String {
@@ -264,7 +269,7 @@ impl Stops {
         const OPTION: &str = "record-pending";
         let mut settings =
             seen.cib.child("configuration").into_iter().flat_map(Element::descendants);
-        seen.now >= after(self.since, RECORDED_AFTER_S)
+        seen.has_lasted(self.since, RECORDED_AFTER_S)
             && !settings.any(|it| it.has(OPTION) || it.get("name") == Some(OPTION))
             && !is_in_use(&seen.cib, &self.resources, seen.now)
     }

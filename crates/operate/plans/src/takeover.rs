@@ -58,6 +58,7 @@ pub fn delay(seen: &Seen, here: &Here) -> Duration {
 pub fn serve() -> Result<()> {
     let mut watch = Watch::open(&CibLocation::local())?;
     let node = admin::nodes::local_name().map_err(Error::unreachable)?;
+    watch.share_ages();
     let mut due_since: Option<Instant> = None;
     while status::jobs::has_any(&watch.seen.cib) {
         let here = Here::read(&node, &watch.seen.cib);

@@ -8,7 +8,7 @@ mod stopping;
 mod tests;
 
 use std::collections::BTreeSet;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use cib::merge;
 use serde::{Deserialize, Serialize};
@@ -21,7 +21,7 @@ use self::scope::{Run, Scope};
 use self::stopping::Preparation;
 use crate::deferred::Next;
 use crate::error::{Error, ErrorKind, Result};
-use crate::jobs::{OVERDUE_S, QUIET, Step, Watch, after};
+use crate::jobs::{OVERDUE_S, QUIET, Step, Watch, after, before};
 use crate::seen::Count;
 use crate::stops::Stops;
 use crate::{Effect, NotRunning, Proposal, Seen, pairs};
@@ -160,15 +160,12 @@ impl Trial {
             return self.after_stops(seen, &stops);
         }
         let judge = Judge::new(self, seen);
-        let is_late = seen.now >= self.deadline;
+        let is_late = seen.has_lasted(self.since(), self.limits.timeout_s);
         let settle = Duration::from_secs(self.limits.settle_s.into()).max(QUIET);
         // The cluster may have been idle before this stage, and a quick restart can pass unobserved.
-        let began = self.deadline.s() - i64::from(self.limits.timeout_s);
         let has_lasted = |idle: Duration, is_idle: bool| {
-            let failed = judge.failed.iter().filter_map(|it| Some(it.failure.at?.s()));
-            let is_recent =
-                |at| u64::try_from(seen.now.s() - at).is_ok_and(|it| it < idle.as_secs());
-            is_late || is_idle && !failed.chain([began]).any(is_recent)
+            let failed = judge.failed.iter().filter_map(|it| it.failure.at);
+            is_late || is_idle && failed.chain([self.since()]).all(|at| seen.age(at) >= idle)
         };
         // Only the end of the trial waits for the slow actions of other services.
         let is_due = |idle| has_lasted(idle, seen.is_idle_for(idle) || judge.is_stalled());
@@ -230,6 +227,15 @@ impl Trial {
             }
             false => Step::Wait(seen.activity()),
         }
+    }
+
+    fn since(&self) -> Time {
+        before(self.deadline, self.limits.timeout_s)
+    }
+
+    /// When its stage and its stops began.
+    pub(crate) fn times(&self) -> [Option<Time>; 2] {
+        [Some(self.since()), self.stops().map(|it| it.since)]
     }
 
     /// Reverts the change now; [`next`](Self::next) then clears its failures. If a later change
@@ -306,8 +312,8 @@ pub fn follow(
     let (mut last, mut why): (Option<Trial>, _) = (None, None);
     let is_same = |a: &Trial, b: &Trial| (&a.before, &a.after) == (&b.before, &b.after);
     let timeout_s = proposal.trial.unwrap_or_default().timeout_s;
-    let deadline =
-        after(watch.seen.now, timeout_s.saturating_add(TAKEOVER_S).saturating_mul(STAGES));
+    let (began, limit_s) =
+        (Instant::now(), timeout_s.saturating_add(TAKEOVER_S).saturating_mul(STAGES));
     loop {
         match Trial::of(&watch.seen.cib) {
             Ok(Some(trial)) if last.as_ref().is_none_or(|last| is_same(&trial, last)) => {
@@ -330,7 +336,9 @@ pub fn follow(
             }
             Ok(_) => break,
             // Access control hides the trial from a user who may not read all objects.
-            Err(_) if watch.seen.now < deadline => waiting("the cluster to finish the trial"),
+            Err(_) if began.elapsed().as_secs() < limit_s.into() => {
+                waiting("the cluster to finish the trial")
+            }
             Err(job) => return Err(job.into()),
         }
         watch.update()?;

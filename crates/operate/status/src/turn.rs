@@ -144,13 +144,19 @@ impl Turn {
         }
     }
 
-    /// Whether an administrator must act before the next node can start.
+    /// Whether an administrator must act before the next node can start. It trusts the clock of the
+    /// node that began the stage, so only reports may use it.
     pub fn is_stuck(&self, now: Time) -> bool {
+        // After a clock has stepped back, the age is unknown.
+        self.is_stuck_after(now.s().abs_diff(self.stage_since.s()))
+    }
+
+    /// Whether the turn is stuck once its stage has lasted this long.
+    pub fn is_stuck_after(&self, age_s: u64) -> bool {
         match self.stage {
             Stage::Drained => false,
             Stage::Failed { .. } => true,
-            // After a clock has stepped back, the age is unknown.
-            _ => now.s().abs_diff(self.stage_since.s()) > u64::from(self.timeout_s),
+            _ => age_s > u64::from(self.timeout_s),
         }
     }
 

@@ -83,7 +83,7 @@ impl CibJobs {
     fn start(&mut self, cluster: &Cluster, at: usize, command: Command) {
         self.last_pid += 1;
         cluster.log(format_args!("n{}: command {} is {command:?}", at + 1, self.last_pid));
-        self.terminals.push(Terminal::new(at, self.last_pid, command, cluster.now()));
+        self.terminals.push(Terminal::new(cluster, at, self.last_pid, command));
     }
 
     fn here(&self, cluster: &Cluster, at: usize) -> Here {
@@ -130,12 +130,13 @@ impl CibJobs {
             return;
         }
         let (here, now) = (self.here(cluster, at), cluster.now());
-        let new = || Finisher { watch: Watch::new(at), due_since: None };
+        let new = || Finisher { watch: Watch::new(cluster, at), due_since: None };
         let Finisher { watch, due_since } = self.finishers.entry(at).or_insert_with(new);
         if watch.reply(cluster) == Some(true) {
             self.steps += 1;
             cluster.found.reach(Rare::JobTakenOver, true);
         }
+        cluster.machines[at].ages.clone_from(&watch.ages);
         if !cluster.hosts[at].document().is_some_and(has_any) {
             self.finishers.remove(&at);
             return;

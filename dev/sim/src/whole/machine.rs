@@ -6,6 +6,7 @@ use base::Time;
 use cib::fencing::watchdog::{self, SbdTimeout};
 use corosync::engine::ConnId;
 use member::voter::Duty;
+use plans::ages::Ages;
 use witness::client::Memory;
 use witness::conf::Device;
 
@@ -93,6 +94,8 @@ pub(super) struct Machine {
     pub member: Option<Inbox>,
     pub sbd: Option<Sbd>,
     pub keys: Keys,
+    /// What the finisher of jobs has stored for the commands.
+    pub ages: Ages,
 }
 
 impl Machine {
@@ -109,6 +112,7 @@ impl Machine {
             member: None,
             sbd: None,
             keys: Keys::default(),
+            ages: Ages::default(),
         }
     }
 

@@ -4,6 +4,7 @@ use ::admin::idle::{DcState, Idle};
 use base::Time;
 use cib::{CibVersion, merge};
 use pacemaker::controld::fsm::State;
+use plans::ages::Ages;
 use plans::jobs::Step;
 use plans::{Effect, Seen};
 use xml::Element;
@@ -25,6 +26,7 @@ struct Write {
 pub(super) struct Watch {
     pub at: usize,
     idle: Idle,
+    pub ages: Ages,
     seen: Option<(Time, Seen)>,
     write: Option<Write>,
 }
@@ -49,8 +51,9 @@ fn ask_dc(cluster: &Cluster, at: usize) -> DcState {
 }
 
 impl Watch {
-    pub fn new(at: usize) -> Watch {
-        Watch { at, idle: Idle::default(), seen: None, write: None }
+    pub fn new(cluster: &Cluster, at: usize) -> Watch {
+        let ages = cluster.machines[at].ages.clone();
+        Watch { at, idle: Idle::default(), ages, seen: None, write: None }
     }
 
     /// `None` if Pacemaker does not respond on the node, and until [`reply`](Self::reply) has ended
@@ -75,6 +78,7 @@ impl Watch {
         let (_, seen) = self.seen.as_mut()?;
         seen.now = wall;
         seen.observe(&mut self.idle, now, ask_dc(cluster, at));
+        self.ages.observe(now, seen);
         Some(seen)
     }
 

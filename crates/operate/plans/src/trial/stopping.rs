@@ -182,7 +182,7 @@ impl Trial {
             Progress::Blocked(it) if self.is_reverted() => {
                 Some(format!("The revert waits. {}", it.why))
             }
-            Progress::Waiting(what) if self.stuck_at().is_some_and(|it| seen.now > it) => {
+            Progress::Waiting(what) if stops.is_overdue(seen) => {
                 Some(format!("The cluster is still waiting for {what}."))
             }
             _ => None,

@@ -29,7 +29,7 @@ fn require_no_work(turn: &Turn, seen: &Seen, is_forced: bool) -> Result<()> {
         && match turn.holder {
             Holder::Command { .. } => turn.progress == Progress::Begun,
             Holder::Job { .. } | Holder::Test => true,
-            Holder::Unknown | Holder::Hand => !turn.is_stuck(seen.now),
+            Holder::Unknown | Holder::Hand => !seen.is_stuck(turn),
         };
     if is_forced || !is_at_work {
         return Ok(());

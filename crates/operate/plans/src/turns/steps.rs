@@ -18,7 +18,7 @@ use crate::{Effect, Seen};
 const HEALTHY_FOR: Duration = Duration::from_secs(2);
 /// An agent may need a few monitors before it allows a promotion.
 const LOST_FOR: Duration = Duration::from_secs(30);
-const RECONNECT_INTERVAL_S: u64 = 10;
+const RECONNECT_INTERVAL_S: u32 = 10;
 const INTERRUPTED: &str = "its command was interrupted";
 
 /// The next step. Any node may perform it.
@@ -183,9 +183,7 @@ impl State<'_> {
         let connection = seen.enabled(&turn.node).filter(|it| it.instances.is_empty())?;
         let is_due = matches!(turn.stage, Stage::Working | Stage::Returning)
             && !self.is_stuck()
-            && turn
-                .reconnected
-                .is_none_or(|at| seen.now.s().abs_diff(at.s()) >= RECONNECT_INTERVAL_S);
+            && turn.reconnected.is_none_or(|at| seen.has_lasted(at, RECONNECT_INTERVAL_S));
         is_due.then(|| {
             let mut cib = seen.cib.clone();
             Turn { reconnected: Some(seen.now), ..turn.clone() }.store(&mut cib);
@@ -196,12 +194,11 @@ impl State<'_> {
 
     /// An observer may have missed the short transition with which the stage began.
     fn is_idle_for(&self, time: Duration) -> bool {
-        let age = Duration::from_millis(self.seen.now.ms().abs_diff(self.turn.stage_since.ms()));
-        age >= time && self.seen.is_idle_for(time)
+        self.seen.age(self.turn.stage_since) >= time && self.seen.is_idle_for(time)
     }
 
     fn is_stuck(&self) -> bool {
-        self.turn.is_stuck(self.seen.now)
+        self.seen.is_stuck(self.turn)
     }
 
     fn is_command_gone(&self) -> bool {

@@ -46,8 +46,8 @@ fn write(cib: Element) -> Step {
 }
 
 impl Terminal {
-    pub fn new(at: usize, pid: u32, command: Command, started: Time) -> Terminal {
-        let watch = Watch::new(at);
+    pub fn new(cluster: &Cluster, at: usize, pid: u32, command: Command) -> Terminal {
+        let (watch, started) = (Watch::new(cluster, at), cluster.now());
         Terminal { watch, pid, command, started, connected_at: started, has_begun: false }
     }
 

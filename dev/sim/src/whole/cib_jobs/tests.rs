@@ -134,6 +134,41 @@ fn a_new_service_survives_a_power_cut_before_its_start() {
     interrupt(with_witness(), JOBS[5], 1, &[0]);
 }
 
+/// Runs a command on n1 while the clock of one node is off. Returns the number of steps, and the
+/// seconds until the job has ended.
+fn with_clock(command: Command, at: usize, step_s: i64) -> (usize, u64) {
+    let mut run = Run::scripted(Mix::plain(3), CibJobs::default());
+    run.cluster.hosts[at].clock.step(step_s);
+    let began = run.cluster.now();
+    run.driver.start(&run.cluster, 0, command);
+    run_until_step(&mut run, 1);
+    run.inject(Fault::Change, Duration::ZERO);
+    // The nodes act only after a delay, so the first steps must take longer than that.
+    run.driver.terminals.retain(|_| !matches!(command, Command::Apply(_)));
+    for host in &mut run.cluster.hosts {
+        host.running.set_fault(SERVICE, "stop", Some(AgentFault::Slow(seconds(12))));
+    }
+    run.wait_for(|run| !run.cluster.hosts[0].document().is_some_and(has_any));
+    (run.driver.steps, run.cluster.now().since(began).as_secs())
+}
+
+#[test]
+fn a_wrong_clock_changes_no_job() {
+    for command in [GOOD, Command::Move(1), Command::Maintain(Work::Succeeds), Command::TestService]
+    {
+        let expected = with_clock(command, 0, 0);
+        for (at, step_s) in [(2, 7200), (0, -7200)] {
+            let (steps, took_s) = with_clock(command, at, step_s);
+            assert!(
+                steps == expected.0 && took_s.abs_diff(expected.1) <= 1,
+                "{command:?}, n{} {step_s:+} s: {:?} instead of {expected:?}",
+                at + 1,
+                (steps, took_s)
+            );
+        }
+    }
+}
+
 /// n1 has missed a change. It has quorum while Pacemaker is stopped on n2 for this long.
 fn outdated_node(delay_s: u32) -> Run<CibJobs> {
     // Without a device, no node is reset for its late start.

@@ -69,7 +69,12 @@ fn replace<T: PartialEq + Clone>(file: &mut T, new: &T) -> bool {
 
 impl Work {
     pub fn new(cluster: &Cluster, member: &Member, task: Task) -> Work {
-        Work { task, since: cluster.now(), watch: Watch::new(member.at), stage: Stage::Begun }
+        Work {
+            task,
+            since: cluster.now(),
+            watch: Watch::new(cluster, member.at),
+            stage: Stage::Begun,
+        }
     }
 
     /// Steps that wait for Pacemaker need not be polled often.
