@@ -30,9 +30,8 @@ pub fn take_for_job(
         .map_err(|it| Hindrance::Needed(format!("{it} {}", Unreadable::HELP)))?;
     let is_harmless = absence == Absence::Removal && is_off(seen, node);
     let holder = |earlier| Holder::Job { id: job.to_owned(), absence, earlier };
-    let may_pass = |it: &Turn| {
-        it.stage == Stage::Drained || absence == Absence::Removal && it.is_stuck(seen.now)
-    };
+    let may_pass =
+        |it: &Turn| it.stage == Stage::Drained || absence == Absence::Removal && seen.is_stuck(it);
     let mut cib = seen.cib.clone();
     match current {
         Some(turn) if turn.node == node && is_held_by(&turn, job) => {}
@@ -104,7 +103,7 @@ fn is_held_by(turn: &Turn, job: &str) -> bool {
 
 fn occupied(turn: &Turn, seen: &Seen) -> Hindrance {
     let (summary, node) = (turn.summary(), &turn.node);
-    match turn.stage == Stage::Drained || turn.is_stuck(seen.now) {
+    match turn.stage == Stage::Drained || seen.is_stuck(turn) {
         true => Hindrance::Needed(format!(
             "{summary} Finish the work there, then run `quorate undrain {node}`."
         )),

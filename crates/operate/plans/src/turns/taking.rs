@@ -46,9 +46,9 @@ impl Request {
                 Stage::Returning => {
                     self.holder == Holder::Hand
                         || turn.progress == Progress::Untouched && turn.holder != Holder::Hand
-                        || turn.is_stuck(seen.now)
+                        || seen.is_stuck(turn)
                 }
-                Stage::Rebooting { .. } => turn.is_stuck(seen.now),
+                Stage::Rebooting { .. } => seen.is_stuck(turn),
             }
     }
 }
@@ -61,7 +61,7 @@ pub fn ask(seen: &Seen, request: &Request) -> Result<Answer> {
     let node = &request.node;
     if let Some(turn) = Turn::of(&seen.cib)?.filter(|it| !request.may_continue(it, seen)) {
         let (other, activity) = (&turn.node, turn.activity());
-        if turn.is_stuck(seen.now) {
+        if seen.is_stuck(&turn) {
             let detail = format!(
                 "{node} does not start, because the work on {other} has failed or takes too long: \
                  {activity}. `quorate status` shows what to do"
