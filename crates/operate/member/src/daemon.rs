@@ -229,6 +229,6 @@ fn attempt(host: &dyn Host, own: NodeId, Task { step, record, secrets }: &Task) 
             condition.judge(name, &host.answer(&condition.question()))
         }
         Step::Leave { node, .. } => host.attempt(record.id, &HostStep::AwaitOffline(node.clone())),
-        Step::Host(step) => host.attempt(record.id, step),
+        Step::Host(step) => host.attempt(record.id, &job.for_host(step)),
     }
 }

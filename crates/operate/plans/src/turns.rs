@@ -3,6 +3,7 @@
 
 mod ending;
 mod for_job;
+mod forced;
 mod here;
 mod need;
 mod standby;
@@ -13,6 +14,7 @@ mod tests;
 
 pub use ending::{cancel, report, undrain};
 pub use for_job::{drain_for_job, end_for_job, take_for_job};
+pub use forced::{can_drain_by_force, drain_by_force, unmanaged_on};
 pub use here::{Here, this_process};
 pub use need::{Hindrance, is_online, obstacle, unready, warnings};
 pub(crate) use need::{is_promotable_on, replicas};

@@ -99,9 +99,11 @@ fn attempt(job: JobId, step: &HostStep) -> Result<Attempt, Error> {
             turn_for(job, node, Absence::Restart, |_, _| Ok(Attempt::DONE))?
         }
         HostStep::TakeTurn(node, absence) => turn_for(job, node, *absence, write)?,
-        HostStep::Drain(Node { name, .. }) => {
+        HostStep::Drain(Node { name, .. }) | HostStep::DrainByForce(Node { name, .. }) => {
             let mut watch = watch()?;
-            match turns::drain_for_job(&watch.seen, name, &job.to_string()) {
+            let is_forced = matches!(step, HostStep::DrainByForce(_));
+            let drain = if is_forced { turns::drain_by_force } else { turns::drain_for_job };
+            match drain(&watch.seen, name, &job.to_string()) {
                 Ok(None) => Attempt::DONE,
                 Ok(Some(cib)) => {
                     write(&mut watch, &cib)?;

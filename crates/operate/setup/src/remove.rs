@@ -12,6 +12,8 @@ use member::job::Job;
 use member::job::recipes::{self, Leaving, Start};
 use member::nodes::{self, Node};
 use member::{Cluster, Error};
+use plans::jobs::Watch;
+use plans::turns;
 use xml::Element;
 
 use crate::host::ThisHost;
@@ -110,12 +112,7 @@ pub fn remove_nodes(
                 .into());
             }
             (removed, skipped) = first_step(cluster, &remaining, force)?;
-            let leaving = match &removed[..] {
-                _ if force => Leaving::Forced(removed.clone()),
-                [node] if cluster.has_node(node) => Leaving::Running(node.clone()),
-                _ => Leaving::Stopped(removed.clone()),
-            };
-            job(cluster, &leaving, &skipped)
+            job(cluster, &leaving(cluster, &removed, force, report), &skipped)
         })?;
         removed.iter().for_each(|it| report(Progress::Removed(&it.name)));
         if let Ok(view) = admin::query::cluster_state(&CibLocation::local(), machine::TOOL) {
@@ -131,6 +128,35 @@ pub fn remove_nodes(
         remaining.retain(|it| !removed.contains(it));
     }
     Ok(())
+}
+
+fn leaving(
+    cluster: &Cluster,
+    nodes: &[Node],
+    force: bool,
+    report: &dyn Fn(Progress<'_>),
+) -> Leaving {
+    let node = match nodes {
+        [node] if cluster.has_node(node) => node.clone(),
+        _ if force => return Leaving::Forced(nodes.to_vec()),
+        _ => return Leaving::Stopped(nodes.to_vec()),
+    };
+    if !force {
+        return Leaving::Running(node);
+    }
+    if let Ok(Watch { seen, .. }) = Watch::open(&CibLocation::local()) {
+        if turns::can_drain_by_force(&seen, &node.name) {
+            return Leaving::RunningForced(node);
+        }
+        for id in turns::unmanaged_on(&seen, &node.name) {
+            report(Progress::Warning(&format!(
+                "{id} is unmanaged or in maintenance, and keeps running on {}. Stop it there before \
+                 the cluster manages it again",
+                node.name
+            )));
+        }
+    }
+    Leaving::Forced(vec![node])
 }
 
 /// One note for each fence device that names a removed node. The devices are not changed: a

@@ -86,7 +86,7 @@ impl Runner<'_> {
             }
             // The join server removes a host that fails.
             Step::Host(HostStep::AwaitOnline(_)) => Ok(None),
-            Step::Host(local) => self.repeat(step, || self.host.attempt(id, local)),
+            Step::Host(local) => self.repeat(step, || self.host.attempt(id, &job.for_host(local))),
         }
     }
 

@@ -218,6 +218,7 @@ fn change_sbd(job: &mut Builder, change: &sbd::Change) {
     for (node, settings) in &change.restarts {
         job.then(Step::Await(Condition::AllVotes));
         job.take_turn(node, Absence::Restart);
+        job.then(Step::Host(HostStep::Drain(node.clone())));
         job.then(Step::Host(HostStep::Restart(node.clone(), settings.clone())));
         job.then(Step::Host(HostStep::EndTurn));
         job.keep(Way::Stop);
@@ -241,6 +242,8 @@ pub fn join(start: Start, conf: Vec<u8>, node: Node) -> Job {
 pub enum Leaving {
     /// It may run services, and so takes the turn.
     Running(Node),
+    /// It is drained even if a service needs it.
+    RunningForced(Node),
     /// They run no services, or must be fenced.
     Stopped(Vec<Node>),
     /// An administrator has confirmed that they may stop, or are off.
@@ -250,7 +253,7 @@ pub enum Leaving {
 impl Leaving {
     pub fn nodes(&self) -> &[Node] {
         match self {
-            Leaving::Running(node) => std::slice::from_ref(node),
+            Leaving::Running(node) | Leaving::RunningForced(node) => std::slice::from_ref(node),
             Leaving::Stopped(nodes) | Leaving::Forced(nodes) => nodes,
         }
     }
@@ -260,16 +263,21 @@ impl Leaving {
 pub fn removal(start: Start, conf: Vec<u8>, leaving: &Leaving) -> Job {
     let nodes = leaving.nodes();
     let mut job = Builder::new(format!("remove {}", names(nodes).unwrap_or_default()), start);
-    if let Leaving::Running(node) = leaving {
-        job.take_turn(node, Absence::Removal);
+    match leaving {
+        Leaving::Running(node) => job.take_turn(node, Absence::Removal),
+        // Its drain takes the turn.
+        Leaving::RunningForced(_) => job.undo_first([Step::Host(HostStep::EndTurn)]),
+        Leaving::Stopped(_) | Leaving::Forced(_) => {}
+    }
+    if let Leaving::Running(node) | Leaving::RunningForced(node) = leaving {
         job.then(Step::Host(HostStep::Drain(node.clone())));
     }
-    let is_confirmed_off = matches!(leaving, Leaving::Forced(_));
+    let is_confirmed_off = matches!(leaving, Leaving::Forced(_) | Leaving::RunningForced(_));
     nodes.iter().for_each(|node| job.then(Step::Leave { node: node.clone(), is_confirmed_off }));
     job.fallback.way = Way::Finish;
     job.switch_conf(conf);
     nodes.iter().for_each(|node| job.then(Step::Host(HostStep::Forget(node.clone()))));
-    if let Leaving::Running(_) = leaving {
+    if let Leaving::Running(_) | Leaving::RunningForced(_) = leaving {
         job.keep(Way::Finish);
         job.then(Step::Host(HostStep::EndTurn));
     }

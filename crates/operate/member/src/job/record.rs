@@ -68,6 +68,19 @@ pub struct Job {
     pub steps: Vec<(Step, Fallback)>,
 }
 
+impl Job {
+    /// What the host must do for one of the job's steps.
+    pub(crate) fn for_host(&self, step: &HostStep) -> HostStep {
+        let is_forced = |it: &(Step, _)| matches!(it.0, Step::Leave { is_confirmed_off: true, .. });
+        match step {
+            HostStep::Drain(node) if self.steps.iter().any(is_forced) => {
+                HostStep::DrainByForce(node.clone())
+            }
+            other => other.clone(),
+        }
+    }
+}
+
 /// A node's final result of a step.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Verdict {

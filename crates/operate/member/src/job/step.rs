@@ -62,8 +62,11 @@ pub enum HostStep {
     /// Checks that the node could take the turn for a restart.
     CheckTurn(Node),
     TakeTurn(Node, Absence),
-    /// Moves all resources off a node that has the turn for its removal.
+    /// Moves all resources off a node that has the turn.
     Drain(Node),
+    /// What `Drain` means in a forced removal. No record has it, so that release 0.4.0 can read all.
+    #[serde(skip)]
+    DrainByForce(Node),
     EndTurn,
     AwaitOnline(Node),
     /// Waits until the node has stopped cleanly or is fenced.
@@ -218,7 +221,9 @@ impl fmt::Display for HostStep {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             HostStep::CheckTurn(node) => write!(f, "check that {} can restart", node.name),
-            HostStep::Drain(node) => write!(f, "drain {}", node.name),
+            HostStep::Drain(node) | HostStep::DrainByForce(node) => {
+                write!(f, "drain {}", node.name)
+            }
             HostStep::TakeTurn(node, _) => write!(f, "take the turn for {}", node.name),
             HostStep::EndTurn => write!(f, "end the turn"),
             HostStep::AwaitOnline(node) => write!(f, "wait until {} is online", node.name),

@@ -62,7 +62,7 @@ pub fn take_for_job(
     Ok(cib)
 }
 
-/// The CIB in which a node that `job` removes is in standby, or `None` once it runs nothing.
+/// The CIB in which a node that `job` restarts or removes is in standby, or `None` once it runs nothing.
 ///
 /// Stopping Pacemaker is not enough. If maintenance began meanwhile, the node would keep its
 /// services, and the cluster would later start them a second time.
@@ -70,9 +70,16 @@ pub fn drain_for_job(seen: &Seen, node: &str, job: &str) -> Result<Option<Elemen
     if is_off(seen, node) {
         return Ok(None);
     }
-    let mut cib = take_for_job(seen, node, 0, job, Absence::Removal)?;
+    let absence = match Turn::of(&seen.cib).ok().flatten().map(|it| it.holder) {
+        Some(Holder::Job { id, absence, .. }) if id == job => absence,
+        _ => Absence::Removal,
+    };
+    let mut cib = take_for_job(seen, node, 0, job, absence)?;
+    if absence == Absence::Restart && (is_alone(seen, node) || lacks_fence_device(seen)) {
+        return Ok(None);
+    }
     if standby::is_on(seen, node) {
-        let may_return = Turn::of(&cib).ok().flatten().is_some_and(|it| drains_for_removal(&it));
+        let may_return = Turn::of(&cib).ok().flatten().is_some_and(|it| drains_for_job(&it));
         return match need::stranded(seen, node).filter(|_| may_return) {
             Some(id) => Err(Hindrance::Needed(format!(
                 "{id} did not run on another node; `quorate explain {id}` shows why."
@@ -87,17 +94,26 @@ pub fn drain_for_job(seen: &Seen, node: &str, job: &str) -> Result<Option<Elemen
     Ok(Some(cib))
 }
 
-/// Whether the node is in standby only for its removal.
-pub(super) fn drains_for_removal(turn: &Turn) -> bool {
+/// Whether the node is in standby only for a job, and may return for a service that needs it.
+pub(super) fn drains_for_job(turn: &Turn) -> bool {
     !turn.keeps_standby
-        && matches!(turn.holder, Holder::Job { absence: Absence::Removal, earlier: None, .. })
+        && !turn.is_forced
+        && matches!(turn.holder, Holder::Job { earlier: None, .. })
 }
 
-fn is_off(seen: &Seen, node: &str) -> bool {
+fn is_alone(seen: &Seen, node: &str) -> bool {
+    seen.model.nodes.iter().all(|it| it.kind != NodeKind::Member || it.name == node)
+}
+
+fn lacks_fence_device(seen: &Seen) -> bool {
+    seen.model.problems.iter().any(|it| it.typed.0 == Kind::NoFenceDevice)
+}
+
+pub(super) fn is_off(seen: &Seen, node: &str) -> bool {
     seen.model.node(node).is_none_or(|it| matches!(it.state, NodeState::Offline | NodeState::Lost))
 }
 
-fn is_held_by(turn: &Turn, job: &str) -> bool {
+pub(super) fn is_held_by(turn: &Turn, job: &str) -> bool {
     turn.stage == Stage::Working && matches!(&turn.holder, Holder::Job { id, .. } if id == job)
 }
 
@@ -126,7 +142,7 @@ fn check(seen: &Seen, node: &str, votes: u32, absence: Absence) -> Result<(), Hi
         return Err(Hindrance::Busy("The cluster is not idle.".into()));
     }
     if absence == Absence::Restart {
-        if model.nodes.iter().all(|it| it.kind != NodeKind::Member || it.name == node) {
+        if is_alone(seen, node) {
             return Ok(());
         }
         needed(
@@ -134,7 +150,7 @@ fn check(seen: &Seen, node: &str, votes: u32, absence: Absence) -> Result<(), Hi
             "Start the missing nodes or the witness first.",
         )?;
         // The services then keep running where they are. Setting up sbd must be able to end that state.
-        if model.problems.iter().any(|it| it.typed.0 == Kind::NoFenceDevice) {
+        if lacks_fence_device(seen) {
             return Ok(());
         }
     }
@@ -158,7 +174,10 @@ pub fn end_for_job(seen: &Seen, job: &str) -> Element {
             Turn { holder: Holder::Hand, ..turn.at(stage, seen.now) }.store(&mut cib);
         }
         Holder::Job { absence: Absence::Restart, .. } => {
-            turn.at(Stage::Returning, seen.now).store(&mut cib);
+            // If this fails, the turn stays stuck, and `quorate undrain` ends the standby.
+            let keeps_standby =
+                turn.keeps_standby || standby::set(&mut cib, &turn.node, false).is_ok();
+            Turn { keeps_standby, ..turn.at(Stage::Returning, seen.now) }.store(&mut cib);
         }
         _ => {
             cib = standby::ended_with(seen, &turn).unwrap_or(cib);

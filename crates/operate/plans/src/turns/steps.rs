@@ -6,7 +6,7 @@ use status::jobs::Job;
 use status::model::{NodeKind, Resource};
 use status::turn::{Holder, Progress, Stage, Turn};
 
-use super::for_job::drains_for_removal;
+use super::for_job::drains_for_job;
 use super::here::Here;
 use super::need::{self, is_online, replicas};
 use super::standby;
@@ -155,7 +155,7 @@ impl State<'_> {
         // A cluster node reports the end of its command. A remote node does not.
         let is_watched = seen.model.node(&turn.node)?.kind == NodeKind::Member;
         let is_free = match (&turn.stage, &turn.holder) {
-            _ if drains_for_removal(turn) => true,
+            _ if drains_for_job(turn) => true,
             (Stage::Drained | Stage::Returning, _) | (_, Holder::Job { .. }) => false,
             (Stage::Working, Holder::Command { .. }) if turn.progress == Progress::Begun => {
                 !is_watched && self.is_stuck()
@@ -169,7 +169,7 @@ impl State<'_> {
         Some(self.end_standby(match &turn.stage {
             Stage::Rebooting { .. } if !self.is_stuck() => turn.stage.clone(),
             // The job ends its turn itself.
-            Stage::Working if drains_for_removal(turn) => Stage::Working,
+            Stage::Working if drains_for_job(turn) => Stage::Working,
             Stage::Failed { why } => failed(format!("{why}; it is online again for {id}")),
             _ => failed(format!("no other node could run {id}")),
         }))

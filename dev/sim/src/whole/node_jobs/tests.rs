@@ -175,6 +175,26 @@ fn a_node_does_not_leave_with_a_service_that_maintenance_keeps_on_it() {
 }
 
 #[test]
+fn a_node_runs_no_service_when_its_restart_begins() {
+    use ::member::job::Step;
+    let mut run = begin((witnessed(Fencing::Watchdog), &[SbdTimeout]));
+    let restarts = |run: &Jobs| {
+        run.driver
+            .1
+            .record()
+            .and_then(Record::step)
+            .and_then(Step::restarts)
+            .map(|it| it.id.0 as usize - 1)
+    };
+    for _ in 0..2 {
+        run.wait_for(|run| restarts(run).is_some());
+        assert!(!run.cluster.runs(restarts(&run).unwrap(), crate::whole::mix::SERVICE));
+        run.wait_for(|run| restarts(run).is_none());
+    }
+    assert_eq!(end(&mut run), Ok(()));
+}
+
+#[test]
 fn removal_and_join_survive_interruptions() {
     interrupt((three(), &[Remove]), 2, Moment::Ended, Blow::PowerCut(2));
     // The node is purged while the DC integrates n2.

@@ -199,6 +199,7 @@ impl Work {
         let (at, job) = (member.at, self.task.record.id);
         Some(match step {
             HostStep::Drain(node) => self.drain(cluster, &node.name)?,
+            HostStep::DrainByForce(_) => panic!("no simulated removal is forced"),
             HostStep::CheckTurn(node) => self.turn_for(cluster, &node, Absence::Restart)?,
             HostStep::TakeTurn(node, absence) => self.turn_for(cluster, &node, absence)?,
             HostStep::EndTurn => {
