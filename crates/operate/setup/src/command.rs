@@ -266,6 +266,9 @@ fn perform(args: &Args) -> Result<(), Error> {
         "rotate-key" => rotate_key(args),
         "rename" => {
             rename::rename(first)?;
+            if let Some(warning) = rename::rename_in_cib(first) {
+                eprintln!("quorate cluster: warning: {warning}");
+            }
             println!("the cluster is called {first} from its next start on");
             Ok(())
         }

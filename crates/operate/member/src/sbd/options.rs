@@ -63,7 +63,7 @@ fn set_pair(parent: &mut Element, tag: &str, id: &str, names: &[&str], value: Op
     }
 }
 
-fn set_option(cib: &mut Element, names: Names, value: Option<&str>) {
+pub fn set_option(cib: &mut Element, names: Names, value: Option<&str>) {
     let options = cib.child_or_new("configuration").child_or_new("crm_config");
     set_pair(options, "cluster_property_set", "cib-bootstrap-options", &names, value);
 }
