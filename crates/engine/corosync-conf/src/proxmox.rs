@@ -6,7 +6,6 @@
 use std::path::Path;
 
 use base::paths::{COROSYNC_CONF, PROXMOX_CONF};
-use similar::TextDiff;
 
 use crate::text::Conf;
 
@@ -42,9 +41,7 @@ fn changes(original: &[u8], new: &[u8]) -> Option<String> {
     let next = version(original).unwrap_or(0).checked_add(1)?.max(version(new).unwrap_or(0));
     let mut conf = Conf::parse(new).ok().filter(|_| original != new)?;
     conf.set(VERSION, &next.to_string()).ok()?;
-    let new = conf.text();
-    let (original, new) = (String::from_utf8_lossy(original), String::from_utf8_lossy(&new));
-    Some(TextDiff::from_lines(&*original, &*new).unified_diff().context_radius(2).to_string())
+    Some(crate::text::diff(original, &conf.text(), 2))
 }
 
 #[cfg(test)]

@@ -168,6 +168,12 @@ fn split(path: &str) -> Result<(Vec<&str>, &str), ConfError> {
     Ok((sections.split('.').collect(), key))
 }
 
+/// A unified diff with this many lines of context.
+pub fn diff(old: &[u8], new: &[u8], context: usize) -> String {
+    let (old, new) = (String::from_utf8_lossy(old), String::from_utf8_lossy(new));
+    similar::TextDiff::from_lines(&*old, &*new).unified_diff().context_radius(context).to_string()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

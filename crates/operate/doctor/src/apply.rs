@@ -29,6 +29,8 @@ pub trait Nodes {
     fn set_timeout(&mut self, timeout_ms: u32) -> Result<(), String>;
     /// Gives sbd and fencing the timeouts that fit the current `corosync.conf`.
     fn adapt_fencing(&mut self) -> Result<(), String>;
+    /// Checks and describes `set_timeout`, or without a timeout `adapt_fencing`. Changes nothing.
+    fn plan(&mut self, timeout_ms: Option<u32>) -> Result<Vec<String>, String>;
 }
 
 #[derive(Debug, Default)]
@@ -38,6 +40,8 @@ pub(crate) struct Outcome {
     pub(crate) measurements: Option<Measurements>,
     /// The timeout that was set, if any.
     pub(crate) applied_ms: Option<u32>,
+    /// The lines of `--plan`.
+    pub(crate) plan: Vec<String>,
 }
 
 /// Sets the timeout `chosen` with `--token`, or else the recommended one.
@@ -51,7 +55,19 @@ pub(crate) fn apply(facts: &Facts, chosen: Option<u32>, nodes: &mut dyn Nodes) -
         Ok(None) => (vec![judge_timeout(facts, &measurements)], None),
         Err(problem) => (vec![*problem], None),
     };
-    Outcome { findings, measurements: Some(measurements), applied_ms }
+    Outcome { findings, measurements: Some(measurements), applied_ms, plan: Vec::new() }
+}
+
+/// What [`apply`] would do.
+pub(crate) fn plan(facts: &Facts, chosen: Option<u32>, nodes: &mut dyn Nodes) -> Outcome {
+    let planned = collect(facts, chosen, nodes).and_then(|measurements| {
+        let timeout_ms = decide(facts, chosen, &measurements)?;
+        let plan = nodes.plan(timeout_ms).map_err(|why| unchanged(&why, ""))?;
+        let kept = timeout_ms.is_none().then(|| judge_timeout(facts, &measurements));
+        let (findings, measurements) = (Vec::from_iter(kept), Some(measurements));
+        Ok(Outcome { findings, measurements, applied_ms: None, plan })
+    });
+    planned.unwrap_or_else(|problem| Outcome { findings: vec![*problem], ..Outcome::default() })
 }
 
 fn unchanged(why: &str, advice: impl Into<String>) -> Box<Problem> {
@@ -121,14 +137,26 @@ fn change(
     measurements: &Measurements,
     nodes: &mut dyn Nodes,
 ) -> Result<Option<u32>, Box<Problem>> {
+    let Some(timeout_ms) = decide(facts, chosen, measurements)? else {
+        return nodes.adapt_fencing().map(|()| None).map_err(|why| {
+            Problem::error(CHECK, format!("adapting the timeouts of sbd failed: {why}"), "").into()
+        });
+    };
+    nodes.set_timeout(timeout_ms).map_err(|why| {
+        Problem::error(CHECK, format!("setting the timeout to {timeout_ms} ms failed: {why}"), "")
+    })?;
+    Ok(Some(timeout_ms))
+}
+
+/// The new timeout, if one is needed.
+fn decide(
+    facts: &Facts,
+    chosen: Option<u32>,
+    measurements: &Measurements,
+) -> Result<Option<u32>, Box<Problem>> {
     let timeout_ms = match (chosen, token::advise(measurements, facts)) {
         (Some(ms), _) | (None, Advice::Shorten(ms) | Advice::Raise(ms)) => ms,
-        (None, Advice::Keep) => {
-            return nodes.adapt_fencing().map(|()| None).map_err(|why| {
-                Problem::error(CHECK, format!("adapting the timeouts of sbd failed: {why}"), "")
-                    .into()
-            });
-        }
+        (None, Advice::Keep) => return Ok(None),
         (None, Advice::TooFewMeasurements) => {
             let advice = "repeat `quorate doctor --apply` when the ring has run that long, or \
                           choose a timeout with --token";
@@ -149,9 +177,6 @@ fn change(
         );
         return Err(unchanged(&why, limit));
     }
-    nodes.set_timeout(timeout_ms).map_err(|why| {
-        Problem::error(CHECK, format!("setting the timeout to {timeout_ms} ms failed: {why}"), "")
-    })?;
     Ok(Some(timeout_ms))
 }
 
@@ -213,6 +238,10 @@ mod tests {
         fn adapt_fencing(&mut self) -> Result<(), String> {
             Ok(())
         }
+
+        fn plan(&mut self, timeout_ms: Option<u32>) -> Result<Vec<String>, String> {
+            Ok(Vec::from_iter(timeout_ms.map(|it| it.to_string())))
+        }
     }
 
     /// Runs `--apply` on two nodes, of which the first has only short delays. Returns the timeouts
@@ -220,7 +249,9 @@ mod tests {
     fn run(facts: &Facts, chosen: Option<u32>, second: NodeReport) -> (Vec<u32>, Severity, String) {
         let reports = vec![NodeReport::Measured(measurements(3000, 10)), second];
         let mut nodes = FakeNodes { reports, set: Vec::new() };
+        let planned = plan(facts, chosen, &mut nodes);
         let outcome = apply(facts, chosen, &mut nodes);
+        assert_eq!(planned.plan, Vec::from_iter(nodes.set.iter().map(u32::to_string)));
         assert_eq!(outcome.applied_ms, nodes.set.first().copied());
         let worst = outcome.findings.iter().map(|finding| finding.severity).max().unwrap();
         (nodes.set, worst, finding::text(&outcome.findings, true))

@@ -42,6 +42,7 @@ that the ring's own port is tested.",
             value("seconds", 's', "S", "how long to check (default 5) or to reply (default 3600)"),
             flag("apply", ' ', "instead of checking, set the recommended token timeout on all nodes"),
             value("token", ' ', "MS", "with --apply: set this timeout, in milliseconds"),
+            flag("plan", ' ', "with --apply: only check, and print the steps"),
             value("config", 'c', "FILE", "configuration file (default /etc/corosync/corosync.conf)"),
             flag("verbose", 'v', "also show checks that passed"),
             cli::json(),
@@ -65,6 +66,7 @@ struct Args {
     answer: bool,
     seconds: Option<u64>,
     apply: bool,
+    plan: bool,
     token: Option<u32>,
     config: Option<PathBuf>,
     verbose: bool,
@@ -85,6 +87,7 @@ fn read_args(parsed: &Parsed) -> Result<Args, String> {
         answer: parsed.has("answer"),
         seconds,
         apply: parsed.has("apply"),
+        plan: parsed.has("plan"),
         token: parsed.value("token").map(token::parse_timeout).transpose()?,
         config: parsed.value("config").map(PathBuf::from),
         verbose: parsed.has("verbose"),
@@ -98,6 +101,9 @@ fn read_args(parsed: &Parsed) -> Result<Args, String> {
     }
     if args.all && (args.apply || args.peers || args.answer || args.config.is_some()) {
         return Err("--all cannot be combined with --apply, --peers, --answer or --config".into());
+    }
+    if args.plan && !args.apply {
+        return Err("--plan can only be used with --apply".into());
     }
     if args.token.is_some() && !args.apply {
         return Err("--token can only be used with --apply".into());
@@ -224,12 +230,18 @@ fn run_apply(args: &Args, facts: &Facts, nodes: &mut dyn Nodes) -> i32 {
         eprintln!("quorate doctor: permission denied; run --apply as root");
         return NOT_ALLOWED;
     }
-    let apply::Outcome { findings, measurements, applied_ms } =
-        apply::apply(facts, args.token, nodes);
+    let perform = if args.plan { apply::plan } else { apply::apply };
+    let apply::Outcome { findings, measurements, applied_ms, plan } =
+        perform(facts, args.token, nodes);
     if args.json {
         let token = measurements.map(|measurements| token_json(&measurements, facts, applied_ms));
-        println!("{}", base::json::pretty(&finding::json(&facts.node, &findings, token)));
+        let mut json = finding::json(&facts.node, &findings, token);
+        if let Some(object) = json.as_object_mut().filter(|_| args.plan) {
+            object.insert("plan".into(), plan.into());
+        }
+        println!("{}", base::json::pretty(&json));
     } else {
+        plan.iter().for_each(|line| println!("{}", base::text::escape_line(line)));
         print!("{}", finding::lines(&findings, true));
     }
     exit_status(&findings)

@@ -12,6 +12,9 @@ pub trait Host: Sync {
     /// Tries a step once. A step can be repeated after it has succeeded, and after a power cut.
     fn attempt(&self, job: JobId, step: &HostStep) -> Attempt;
 
+    /// Performs only the checks of a step, and changes nothing.
+    fn rehearse(&self, step: &HostStep) -> Attempt;
+
     /// Checks that the engine would start with this `corosync.conf` and this key.
     fn check(&self, conf: &[u8], key: &[u8]) -> Result<(), Error>;
 

@@ -72,11 +72,20 @@ pub(crate) fn require_loaded() -> Result<(), Error> {
 }
 
 pub(crate) fn check(host: &dyn Host, job: &Job, secrets: Option<&Secrets>) -> Result<(), Error> {
-    require_loaded()?;
-    let Some((old, others)) = job.confs.split_first() else { return Ok(()) };
-    require_conf(old)?;
     let new_key = secrets.filter(|_| job.secret_kind == Some(SecretKind::ClusterKey));
-    let key = new_key.map_or_else(key::current, |it| it.new.0.clone());
+    check_files(host, &job.confs, new_key.map(|it| &it.new))
+}
+
+/// The first step of a job with these versions of `corosync.conf`.
+pub fn check_files(
+    host: &dyn Host,
+    confs: &[Vec<u8>],
+    new_key: Option<&Secret>,
+) -> Result<(), Error> {
+    require_loaded()?;
+    let Some((old, others)) = confs.split_first() else { return Ok(()) };
+    require_conf(old)?;
+    let key = new_key.map_or_else(key::current, |it| it.0.clone());
     others.iter().try_for_each(|conf| host.check(conf, &key))?;
     FileTransaction::stage(&[NewFile::new(file::PATH.path(), old, 0o644)]).map(drop)
 }

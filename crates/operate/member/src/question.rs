@@ -19,6 +19,8 @@ pub enum Question {
     ForceVote(Vec<Node>),
     Sbd(sbd::Question),
     Doctor,
+    /// The first step of a job with these versions of `corosync.conf`.
+    Check(Vec<Vec<u8>>),
     Stop(stop::Request),
     /// Whether a service answers `observer`, which alone replies. `params` are those of its health check.
     Reach {
@@ -35,6 +37,7 @@ pub enum Answer {
     Vote(bool),
     Sbd(Box<sbd::Report>),
     Doctor(Result<Vec<Sent>, Error>),
+    Check(Result<(), Error>),
     Stop(stop::State),
     Reach(Result<(), String>),
 }

@@ -47,13 +47,8 @@ pub fn run_until(
     loop {
         let serial = wait_for_other_job(progress)?.rank.serial.saturating_add(1);
         let id = JobId(u32::from_ne_bytes(random()?));
-        let planned = Cluster::connect().and_then(|mut cluster| {
-            install::require_loaded()?;
-            let job = plan(&mut cluster)?;
-            let changes = job.confs.iter().skip(1);
-            changes.rev().try_for_each(|it| corosync_conf::proxmox::check_change(Some(it)))?;
-            cluster.require(&job.nodes)?;
-            cluster.require(&[cluster.own()])?;
+        let planned = prepare(plan).and_then(|(mut cluster, job)| {
+            require_for(&cluster, &job)?;
             let user = std::env::var("SUDO_USER").unwrap_or_else(|_| "root".into());
             let record = Record::new(id, serial, user, cluster.own(), Time::now(), job);
             if cluster.has_earlier_release() {
@@ -73,6 +68,21 @@ pub fn run_until(
             return result.map(|()| id);
         }
     }
+}
+
+pub(crate) fn prepare<T>(
+    plan: &mut dyn FnMut(&mut Cluster) -> Result<T, Error>,
+) -> Result<(Cluster, T), Error> {
+    let mut cluster = Cluster::connect()?;
+    install::require_loaded()?;
+    plan(&mut cluster).map(|planned| (cluster, planned))
+}
+
+pub(crate) fn require_for(cluster: &Cluster, job: &Job) -> Result<(), Error> {
+    let changes = job.confs.iter().skip(1);
+    changes.rev().try_for_each(|it| corosync_conf::proxmox::check_change(Some(it)))?;
+    cluster.require(&job.nodes)?;
+    cluster.require(&[cluster.own()])
 }
 
 fn await_delivery(serial: u64) -> Result<(), Error> {

@@ -11,10 +11,11 @@ use member::nodes::names;
 use crate::code::{self, JoinCode};
 use crate::host::ThisHost;
 use crate::message::Role;
+use crate::plan::Plan;
 use crate::remove::Progress;
 use crate::rotate::{self, Ring};
 use crate::stop::Stop;
-use crate::witness;
+use crate::witness::{self, Change};
 use crate::{
     create, fence, imported, join, join_listener, machine, remote, remove, rename, sbd, units,
 };
@@ -36,6 +37,10 @@ pub(crate) fn command() -> Command {
             value("port", 'p', "PORT", "its TCP port (default 5403)"),
             flag("no-tls", ' ', "use neither TLS nor a code, as for corosync-qnetd"),
         ]
+    };
+    let with_plan = |it: Command| match planner(it.get_name()) {
+        Some(_) => it.arg(flag("plan", ' ', "only check, and print the steps")),
+        None => it,
     };
     let subcommands = [
         cli::command(
@@ -123,7 +128,7 @@ pub(crate) fn command() -> Command {
         .before_help("Hosts join over TLS on TCP port 5405; ssh is not needed.")
         .subcommand_required(true)
         .arg_required_else_help(true)
-        .subcommands(subcommands)
+        .subcommands(subcommands.map(with_plan))
         .after_help(
             "Exit status: 0 success, 1 failure (nothing was changed unless the message says so), 64 invalid\n\
              command line, 77 permission denied.",
@@ -143,6 +148,7 @@ struct Args {
     links: Vec<String>,
     yes: bool,
     force: bool,
+    plan: bool,
     quiet: bool,
     nodes: Vec<String>,
     name: Option<String>,
@@ -172,6 +178,7 @@ fn read_args(parsed: &Parsed) -> Args {
         links: parsed.values("link").map(str::to_owned).collect(),
         yes: parsed.has("yes"),
         force: parsed.has("force"),
+        plan: parsed.has("plan"),
         quiet: parsed.has("quiet"),
         nodes: parsed.values("node").map(str::to_owned).collect(),
         name: parsed.value("name").map(str::to_owned),
@@ -217,6 +224,10 @@ fn check_and_perform(args: &Args) -> i32 {
     if args.remote && args.command != "join" {
         return usage_error("`--remote` can only be used with `join`");
     }
+    let planner = planner(&args.command).filter(|_| args.plan);
+    if args.plan && planner.is_none() {
+        return usage_error(&format!("`--plan` cannot be used with `{}`", args.command));
+    }
     if let Some(reason) = fence_usage_error(args).filter(|_| args.command == "add-fence") {
         return usage_error(reason);
     }
@@ -224,7 +235,7 @@ fn check_and_perform(args: &Args) -> i32 {
         eprintln!("quorate cluster: permission denied; run this command as root");
         return NOT_ALLOWED;
     }
-    match perform(args) {
+    match planner.map_or_else(|| perform(args), |plan| plan(args).map(print_plan)) {
         Ok(()) => OK,
         Err(reason) => {
             eprintln!("quorate cluster: {}", base::text::escape_lines(&reason.to_string()));
@@ -233,14 +244,80 @@ fn check_and_perform(args: &Args) -> i32 {
     }
 }
 
+impl Args {
+    fn first(&self) -> &str {
+        self.words.first().map_or("", String::as_str)
+    }
+
+    fn rest(&self) -> &[String] {
+        self.words.get(1..).unwrap_or_default()
+    }
+}
+
+/// Performs the checks of a command, and changes nothing.
+type Planner = fn(&Args) -> Result<Plan, Error>;
+
+/// Each subcommand that changes a running cluster has one.
+fn planner(command: &str) -> Option<Planner> {
+    Some(match command {
+        "join" => plan_join,
+        "leave" => plan_leave,
+        "remove" => |args| remove::plan_removal(&args.words, args.force, &print_removal),
+        "stop" => |args| {
+            let nodes = names(&check_stop(args)?.running).unwrap_or_default();
+            let steps = ["stop all services, and Pacemaker", "stop corosync"];
+            Ok(Plan::of_steps(&format!("stop the cluster on {nodes}"), steps))
+        },
+        "rename" => |args| rename::plan(args.first()),
+        "rotate-key" => |_| rotate::plan().map(|(plan, ring)| plan.and(key_effects(ring).lines())),
+        "add-fence" => |args| match args.words.first().map(String::as_str) {
+            None => Ok(Plan::default().and(fence::propose().lines())),
+            Some("watchdog" | "sbd") => sbd::plan_change(&sbd_request(args), &print_line),
+            _ => Ok(test_device(args)?.plan()),
+        },
+        "add-witness" => |args| witness::plan_install(&witness_request(args)?, Change::Add),
+        "replace-witness" => |args| witness::plan_install(&witness_request(args)?, Change::Replace),
+        "remove-witness" => |_| Plan::of_job(witness::removal_job),
+        "force-quorum" => |_| witness::plan_forced_quorum(),
+        _ => return None,
+    })
+}
+
+fn print_plan(plan: Plan) {
+    for line in plan.and(["Nothing was changed."]).0 {
+        println!("{}", base::text::escape_line(&line));
+    }
+}
+
+fn print_line(text: &str) {
+    println!("{text}");
+}
+
+fn print_removal(progress: Progress<'_>) {
+    match progress {
+        Progress::Removed(name) => println!("{name} is no node of this cluster any more"),
+        Progress::Warning(text) => eprintln!("quorate cluster: warning: {text}"),
+    }
+}
+
+fn witness_request(args: &Args) -> Result<witness::Request, Error> {
+    let code = match (args.no_tls, args.rest()) {
+        (true, []) => None,
+        (true, _) => return Err("a code needs TLS; omit --no-tls".into()),
+        (false, []) => Some(ask_code()),
+        (false, words) => Some(words.concat()),
+    };
+    Ok(witness::Request { host: args.first().to_owned(), code, ..args.witness.clone() })
+}
+
 fn perform(args: &Args) -> Result<(), Error> {
-    let first = args.words.first().map_or("", String::as_str);
+    let first = args.first();
     match args.command.as_str() {
         "create" => match &args.from {
             Some(folder) => create_imported(first, folder, args),
             None => create_cluster(first, args),
         },
-        "join" => join_cluster(first, args.words.get(1..).unwrap_or_default(), args),
+        "join" => join_cluster(first, args),
         "code" => {
             let code = create::new_code()?;
             if args.quiet {
@@ -252,10 +329,7 @@ fn perform(args: &Args) -> Result<(), Error> {
         }
         "leave" => leave(args),
         "remove" => {
-            remove::remove_nodes(&args.words, args.force, &|progress| match progress {
-                Progress::Removed(name) => println!("{name} is no node of this cluster any more"),
-                Progress::Warning(text) => eprintln!("quorate cluster: warning: {text}"),
-            })?;
+            remove::remove_nodes(&args.words, args.force, &print_removal)?;
             eprintln!(
                 "A removed host may still have the cluster key. To replace it: quorate cluster rotate-key"
             );
@@ -274,16 +348,8 @@ fn perform(args: &Args) -> Result<(), Error> {
         }
         "add-fence" => add_fence(args),
         "add-witness" | "replace-witness" => {
-            let code = match (args.no_tls, args.words.get(1..).unwrap_or_default()) {
-                (true, []) => None,
-                (true, _) => return Err("a code needs TLS; omit --no-tls".into()),
-                (false, []) => Some(ask_code()),
-                (false, words) => Some(words.concat()),
-            };
-            let request = witness::Request { host: first.to_owned(), code, ..args.witness.clone() };
-            let change =
-                if args.command == "add-witness" { witness::add } else { witness::replace };
-            change(&request).map(|done| println!("{done}"))
+            let change = if args.command == "add-witness" { Change::Add } else { Change::Replace };
+            witness::install(&witness_request(args)?, change).map(|done| println!("{done}"))
         }
         "remove-witness" => witness::remove().map(|done| println!("{done}")),
         "force-quorum" => witness::force_quorum(|checks| {
@@ -300,32 +366,40 @@ fn perform(args: &Args) -> Result<(), Error> {
     }
 }
 
+fn check_stop(args: &Args) -> Result<Stop, Error> {
+    let stop = Stop::check(args.force.into())?;
+    if let Some(absent) = names(&stop.absent) {
+        eprintln!("quorate cluster: warning: {absent} is not in the ring, and is skipped");
+    }
+    Ok(stop)
+}
+
 fn stop_cluster(args: &Args) -> Result<(), Error> {
     // The checks follow the question, which may stay open for a long time.
     if !args.yes {
         confirm("Stop all services, and the cluster on all nodes")?;
     }
-    let stop = Stop::check(args.force.into())?;
-    if let Some(absent) = names(&stop.absent) {
-        eprintln!("quorate cluster: warning: {absent} is not in the ring, and is skipped");
-    }
+    let stop = check_stop(args)?;
     println!("stopping {}", names(&stop.running).unwrap_or_default());
     stop.perform()?;
     println!("The cluster has stopped. To start it, run `crm cluster start` on each node.");
     Ok(())
 }
 
+fn key_effects(ring: Ring) -> String {
+    let encrypts = "\n  The ring is not encrypted now, and will use aes256.";
+    format!(
+        "A new cluster key has these effects:\n  \
+         All API tokens become invalid. Remove them and add new ones with `quorate token`.\n  \
+         The page ends its logins, and gets a new certificate authority. Import it again from `quorate web ca`.\n  \
+         Your own certificates and the Pacemaker Remote key do not change.{}",
+        if ring == Ring::BecomesEncrypted { encrypts } else { "" }
+    )
+}
+
 fn rotate_key(args: &Args) -> Result<(), Error> {
     let ring = rotate::rotate(|ring| {
-        println!(
-            "A new cluster key has these effects:\n  \
-             All API tokens become invalid. Remove them and add new ones with `quorate token`.\n  \
-             The page ends its logins, and gets a new certificate authority. Import it again from `quorate web ca`.\n  \
-             Your own certificates and the Pacemaker Remote key do not change."
-        );
-        if ring == Ring::BecomesEncrypted {
-            println!("  The ring is not encrypted now, and will use aes256.");
-        }
+        println!("{}", key_effects(ring));
         if args.yes { Ok(()) } else { confirm("Replace the key on all nodes") }
     })?;
     println!(
@@ -500,13 +574,33 @@ fn print_join_command(code: &str) {
     println!("    quorate cluster join {} {code}\n", create::own_address());
 }
 
-fn join_cluster(host: &str, code: &[String], args: &Args) -> Result<(), Error> {
-    let code = if code.is_empty() { ask_code() } else { code.concat() };
-    let code: JoinCode = code.parse().map_err(|error| format!("{error}"))?;
-    clear_unfinished()?;
+fn join_code(args: &Args) -> Result<JoinCode, Error> {
+    let code = if args.rest().is_empty() { ask_code() } else { args.rest().concat() };
+    code.parse().map_err(Error::refused)
+}
+
+fn check_for_join(args: &Args, yes: bool) -> Result<(), Error> {
     // The checks of this host do not depend on the cluster, so a placeholder name is enough.
-    let draft = draft("any", args)?;
-    review_findings(&create::preflight(&draft.conf)?, args.yes)?;
+    review_findings(&create::preflight(&draft("any", args)?.conf)?, yes)
+}
+
+fn plan_join(args: &Args) -> Result<Plan, Error> {
+    let code = join_code(args)?;
+    if machine::is_unfinished()? {
+        return Err(Error::Unknown(
+            "cannot check this host, because an earlier `quorate cluster` command was interrupted. \
+             `quorate cluster leave` rolls that back"
+                .into(),
+        ));
+    }
+    check_for_join(args, true)?;
+    join::plan(args.first(), &code, if args.remote { Role::Remote } else { Role::Node })
+}
+
+fn join_cluster(host: &str, args: &Args) -> Result<(), Error> {
+    let code = join_code(args)?;
+    clear_unfinished()?;
+    check_for_join(args, args.yes)?;
     let (role, what, option) = match args.remote {
         true => (Role::Remote, "a remote node", "--remote "),
         false => (Role::Node, "a node", ""),
@@ -539,24 +633,47 @@ fn fence_usage_error(args: &Args) -> Option<&'static str> {
     }
 }
 
-fn add_fence(args: &Args) -> Result<(), Error> {
-    let Some((agent, words)) = args.words.split_first() else {
-        print!("{}", fence::propose());
-        return Ok(());
-    };
-    let progress = |what: &str| println!("{what}");
-    if matches!(agent.as_str(), "watchdog" | "sbd") {
-        let (watchdog, name) = (args.watchdog.clone(), args.name.clone());
-        let disks = sbd::Disks::Set(words.to_vec());
-        return sbd::change(
-            &sbd::Request { disks, watchdog, name, ..Default::default() },
-            &progress,
-        );
+fn sbd_request(args: &Args) -> sbd::Request {
+    let (watchdog, name) = (args.watchdog.clone(), args.name.clone());
+    sbd::Request {
+        disks: sbd::Disks::Set(args.rest().to_vec()),
+        watchdog,
+        name,
+        ..Default::default()
     }
+}
+
+fn test_device(args: &Args) -> Result<fence::Tested, Error> {
     let timeout_s = args.timeout.as_deref().and_then(|it| it.parse().ok());
-    let added = fence::add(agent, words, &args.nodes, args.name.as_deref(), timeout_s, &progress)?;
-    print!("{added}");
+    fence::prepare(
+        args.first(),
+        args.rest(),
+        &args.nodes,
+        args.name.as_deref(),
+        timeout_s,
+        &print_line,
+    )
+}
+
+fn add_fence(args: &Args) -> Result<(), Error> {
+    match args.words.first().map(String::as_str) {
+        None => print!("{}", fence::propose()),
+        Some("watchdog" | "sbd") => sbd::change(&sbd_request(args), &print_line)?,
+        Some(_) => print!("{}", test_device(args)?.add()?),
+    }
     Ok(())
+}
+
+fn plan_leave(args: &Args) -> Result<Plan, Error> {
+    if units::is_active(remote::UNIT) {
+        let steps =
+            ["stop the resources here, and the remote daemon", "remove the Pacemaker Remote key"];
+        return Ok(Plan::of_steps("leave as a remote node", steps));
+    }
+    if machine::is_unfinished()? {
+        return Ok(Plan::of_steps("leave", ["roll back an interrupted `quorate cluster` command"]));
+    }
+    remove::plan_leave(args.force)
 }
 
 fn leave(args: &Args) -> Result<(), Error> {
@@ -612,6 +729,13 @@ mod tests {
         for bad in ["create x y", "create x --link", "--what"] {
             assert!(parse(bad).is_err(), "{bad}");
         }
+    }
+
+    #[test]
+    fn each_command_that_changes_a_running_cluster_has_a_plan() {
+        let command = command();
+        let shown = command.get_subcommands().filter(|it| !it.is_hide_set()).map(Command::get_name);
+        assert_eq!(Vec::from_iter(shown.filter(|it| planner(it).is_none())), ["create", "code"]);
     }
 
     #[test]

@@ -37,6 +37,7 @@ impl Host for ThisHost {
         match question {
             Question::Measurements => Answer::Measurements(doctor::measurements_keys()),
             Question::Doctor => crate::health::answer(),
+            Question::Check(confs) => Answer::Check(member::check_files(self, confs, None)),
             Question::Stop(request) => Answer::Stop(crate::stop::local::answer(request)),
             Question::Reach { params, limit, .. } => {
                 Answer::Reach(agents::builtin::Endpoint::ask_once(params, *limit))
@@ -56,10 +57,20 @@ impl Host for ThisHost {
     }
 
     fn attempt(&self, job: JobId, step: &HostStep) -> Attempt {
-        attempt(job, step).unwrap_or_else(|error| match error {
-            Error::NotYet(why) | Error::Unknown(why) => Attempt::NotYet(why),
-            Error::Refused(why) | Error::PartlyDone(why) => Attempt::Failed(why),
-        })
+        attempt(job, step).unwrap_or_else(failure)
+    }
+
+    fn rehearse(&self, step: &HostStep) -> Attempt {
+        let check =
+            |node, absence| turn_for(JobId::default(), node, absence, |_, _| Ok(Attempt::DONE));
+        let result = match step {
+            HostStep::TakeTurn(..) if base::paths::is_engine_only() => Ok(Attempt::DONE),
+            HostStep::CheckTurn(node) => check(node, Absence::Restart),
+            HostStep::TakeTurn(node, absence) => check(node, *absence),
+            HostStep::AwaitOffline(node) => require_offline(&node.name).map(|()| Attempt::DONE),
+            _ => Ok(Attempt::DONE),
+        };
+        result.unwrap_or_else(failure)
     }
 
     fn check(&self, conf: &[u8], key: &[u8]) -> Result<(), Error> {
@@ -85,6 +96,13 @@ impl Host for ThisHost {
         if let Err(error) = program.status(REMOVAL_TIMEOUT) {
             eprintln!("cannot remove {name}: {error}");
         }
+    }
+}
+
+fn failure(error: Error) -> Attempt {
+    match error {
+        Error::NotYet(why) | Error::Unknown(why) => Attempt::NotYet(why),
+        Error::Refused(why) | Error::PartlyDone(why) => Attempt::Failed(why),
     }
 }
 

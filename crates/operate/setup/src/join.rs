@@ -13,6 +13,7 @@ use crate::join_listener::PORT;
 use crate::message::{
     self, Address, Files, JoinRequest, PROTOCOL, REPLY_MAX, Reply, Request, Role,
 };
+use crate::plan::Plan;
 use crate::witness::qdevice;
 use crate::{machine, remote, tls};
 
@@ -98,30 +99,51 @@ impl Connection {
     fn call(&mut self, request: &Request) -> Result<Reply, CallError> {
         let result = message::send(&mut self.stream, request)
             .and_then(|()| message::receive(&mut self.stream, REPLY_MAX));
-        result.map_err(|error| {
-            let is_wrong_certificate =
-                error.get_ref().and_then(|inner| inner.downcast_ref()).is_some_and(
-                    |error: &rustls::Error| matches!(error, rustls::Error::InvalidCertificate(_)),
-                );
-            let host = &self.host;
-            if is_wrong_certificate {
-                let text = format!(
-                    "the join code does not match the certificate of {host}. Check the \
-                         address, and use the latest code from that node"
-                );
-                return CallError::OtherServer(text);
-            }
-            match error.kind() {
-                ErrorKind::UnexpectedEof | ErrorKind::ConnectionReset | ErrorKind::BrokenPipe => {
-                    CallError::Closed(host.clone())
-                }
-                _ => CallError::Other(format!(
-                    "the connection to {host} failed: {error}; see `journalctl -u quorate-join` \
-                     there"
-                )),
-            }
-        })
+        result.map_err(|error| self.explain(&error))
     }
+
+    fn explain(&self, error: &std::io::Error) -> CallError {
+        let is_wrong_certificate =
+            error.get_ref().and_then(|inner| inner.downcast_ref()).is_some_and(
+                |error: &rustls::Error| matches!(error, rustls::Error::InvalidCertificate(_)),
+            );
+        let host = &self.host;
+        if is_wrong_certificate {
+            let text = format!(
+                "the join code does not match the certificate of {host}. Check the address, and \
+                 use the latest code from that node"
+            );
+            return CallError::OtherServer(text);
+        }
+        match error.kind() {
+            ErrorKind::UnexpectedEof | ErrorKind::ConnectionReset | ErrorKind::BrokenPipe => {
+                CallError::Closed(host.clone())
+            }
+            _ => CallError::Other(format!(
+                "the connection to {host} failed: {error}; see `journalctl -u quorate-join` there"
+            )),
+        }
+    }
+}
+
+/// Sends no request, because the join server admits a host as soon as it has checked that.
+pub(crate) fn plan(host: &str, code: &JoinCode, role: Role) -> Result<Plan, Error> {
+    let mut conn = Connection::open(host, code)??;
+    let StreamOwned { conn: tls, sock } = &mut conn.stream;
+    tls.complete_io(sock).map_err(|error| conn.explain(&error))?;
+    let steps = match role {
+        Role::Node => [
+            "add this host to corosync.conf on all nodes",
+            "replace this host's cluster files, and start the cluster services",
+        ],
+        Role::Remote => [
+            "install the Pacemaker Remote key, and start the remote daemon",
+            "add this host to the configuration",
+        ],
+    };
+    Ok(Plan::of_steps(&format!("join {} to the cluster of {host}", machine::name()), steps).and([
+        "The cluster checks the code, and this host's name and addresses, only when it joins.",
+    ]))
 }
 
 /// Joins the cluster of `host` and returns the join code for the next host. `links` has the values

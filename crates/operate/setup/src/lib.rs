@@ -33,6 +33,7 @@ pub mod layout;
 pub mod links;
 mod machine;
 pub mod message;
+mod plan;
 #[cfg(test)]
 mod recorded_tests;
 mod remote;

@@ -365,6 +365,15 @@ pub(crate) fn erase() -> Result<(), Error> {
 /// # Errors
 /// Such a command is still running, or the clean-up failed.
 pub(crate) fn clear_unfinished() -> Result<bool, Error> {
+    if !is_unfinished()? {
+        return Ok(false);
+    }
+    leave()?;
+    unfinished::remove_marker();
+    Ok(true)
+}
+
+pub(crate) fn is_unfinished() -> Result<bool, Error> {
     match unfinished::current_state() {
         State::Absent => Ok(false),
         State::Busy(pid) => Err(format!(
@@ -372,11 +381,7 @@ pub(crate) fn clear_unfinished() -> Result<bool, Error> {
              until it finishes"
         )
         .into()),
-        State::Interrupted => {
-            leave()?;
-            unfinished::remove_marker();
-            Ok(true)
-        }
+        State::Interrupted => Ok(true),
     }
 }
 

@@ -17,6 +17,7 @@ use plans::turns;
 use xml::Element;
 
 use crate::host::ThisHost;
+use crate::plan::Plan;
 use crate::{existing, jobs, layout, machine, units, witness};
 
 /// systemd's limit for stopping corosync.
@@ -98,36 +99,68 @@ pub fn remove_nodes(
     report: &dyn Fn(Progress<'_>),
 ) -> Result<(), Error> {
     member::wait_for_other_job(&jobs::printer(&|_| {}))?;
-    let conf = file::read()?;
-    let mut remaining =
-        words.iter().map(|word| find(&conf, word)).collect::<Result<Vec<_>, _>>()?;
+    let mut remaining = find_all(words)?;
     while !remaining.is_empty() {
         let (mut removed, mut skipped) = (Vec::new(), Vec::new());
         jobs::run_with_notes(&|text| report(Progress::Warning(text)), |cluster| {
-            if remaining.contains(&cluster.own()) {
-                let name = cluster.own().name;
-                return Err(format!(
-                    "{name} is the local node; use `quorate cluster leave` instead"
-                )
-                .into());
-            }
-            (removed, skipped) = first_step(cluster, &remaining, force)?;
-            job(cluster, &leaving(cluster, &removed, force, report), &skipped)
+            refuse_local(cluster, &remaining)?;
+            (removed, skipped) =
+                steps(cluster, &remaining, force)?.into_iter().next().unwrap_or_default();
+            job(cluster.start(), &leaving(cluster, &removed, force, report), &skipped)
         })?;
         removed.iter().for_each(|it| report(Progress::Removed(&it.name)));
         if let Ok(view) = admin::query::cluster_state(&CibLocation::local(), machine::TOOL) {
             let notes = removed.iter().flat_map(|it| fence_device_notes(&view.cib, &it.name));
             notes.for_each(|text| report(Progress::Warning(&text)));
         }
-        for Node { name, .. } in skipped {
-            report(Progress::Warning(&format!(
-                "{name} is down and keeps the old corosync.conf. Before it runs the cluster's \
-                 services again, run `crm corosync push {name}` here"
-            )));
-        }
+        skipped.iter().for_each(|it| report(Progress::Warning(&keeps_old_file(it))));
         remaining.retain(|it| !removed.contains(it));
     }
     Ok(())
+}
+
+pub(crate) fn plan_removal(
+    words: &[String],
+    force: bool,
+    report: &dyn Fn(Progress<'_>),
+) -> Result<Plan, Error> {
+    Plan::of_jobs(|cluster| {
+        let named = find_all(words)?;
+        refuse_local(cluster, &named)?;
+        let (mut start, mut jobs) = (cluster.start(), Vec::new());
+        for (removed, skipped) in steps(cluster, &named, force)? {
+            skipped.iter().for_each(|it| report(Progress::Warning(&keeps_old_file(it))));
+            let job = job(start, &leaving(cluster, &removed, force, report), &skipped)?;
+            start = Start {
+                nodes: job.nodes.clone(),
+                conf: job.confs.last().cloned().unwrap_or_default(),
+            };
+            jobs.push(job);
+        }
+        Ok(jobs)
+    })
+}
+
+fn find_all(words: &[String]) -> Result<Vec<Node>, Error> {
+    let conf = file::read()?;
+    words.iter().map(|word| find(&conf, word)).collect()
+}
+
+fn refuse_local(cluster: &Cluster, named: &[Node]) -> Result<(), Error> {
+    let own = cluster.own();
+    if named.contains(&own) {
+        return Err(
+            format!("{} is the local node; use `quorate cluster leave` instead", own.name).into()
+        );
+    }
+    Ok(())
+}
+
+fn keeps_old_file(Node { name, .. }: &Node) -> String {
+    format!(
+        "{name} is down and keeps the old corosync.conf. Before it runs the cluster's services \
+         again, run `crm corosync push {name}` here"
+    )
 }
 
 fn leaving(
@@ -195,12 +228,11 @@ fn find(conf: &[u8], word: &str) -> Result<Node, Error> {
     })
 }
 
-/// Checks the whole removal. Returns the nodes that its first job removes, and those that it skips.
-fn first_step(
-    cluster: &Cluster,
-    named: &[Node],
-    force: bool,
-) -> Result<(Vec<Node>, Vec<Node>), Error> {
+/// The nodes that a job removes, and those that it skips.
+type Parts = (Vec<Node>, Vec<Node>);
+
+/// Checks the whole removal, and divides it into jobs.
+fn steps(cluster: &Cluster, named: &[Node], force: bool) -> Result<Vec<Parts>, Error> {
     let named = named.iter().map(|it| Ok(find(&cluster.conf, &it.name)?.id));
     let (named, listed) = (named.collect::<Result<BTreeSet<_>, Error>>()?, &cluster.nodes);
     let leaves_two_votes =
@@ -223,11 +255,11 @@ fn first_step(
     let is_quorate = Quorum::connect().and_then(|mut quorum| quorum.is_quorate()) == Ok(true);
     let steps = Situation { listed, running: &running, is_quorate }.plan(&named, force)?;
     cluster.require(&select(&running))?;
-    Ok(steps.first().map(|it| (select(&it.removed), select(&it.skipped))).unwrap_or_default())
+    Ok(steps.iter().map(|it| (select(&it.removed), select(&it.skipped))).collect())
 }
 
-fn job(cluster: &Cluster, leaving: &Leaving, skipped: &[Node]) -> Result<Job, Error> {
-    let Start { mut nodes, conf } = cluster.start();
+fn job(start: Start, leaving: &Leaving, skipped: &[Node]) -> Result<Job, Error> {
+    let Start { mut nodes, conf } = start;
     nodes.retain(|it| !leaving.nodes().contains(it) && !skipped.contains(it));
     let new = leaving
         .nodes()
@@ -243,8 +275,15 @@ pub(crate) fn on_request(name: &str) -> Result<(), Error> {
         .or_else(|error| member::report_failed_removal(&node, &error).and(Err(error)))
 }
 
-/// Removes the local host from its cluster. With `force`, the other nodes are not notified.
-pub fn leave(force: bool) -> Result<(), Error> {
+/// How the local host leaves its cluster.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Departure {
+    /// No other node takes part.
+    Alone,
+    ByJob,
+}
+
+fn departure(force: bool) -> Result<Departure, Error> {
     let own = machine::node_name();
     if !force {
         crate::sbd::local::check_can_stop()?;
@@ -253,11 +292,11 @@ pub fn leave(force: bool) -> Result<(), Error> {
     // A retired node has no corosync.conf, but may still have its CIB.
     let is_retired = has_left() && existing::conflict().is_some();
     if is_retired && (force || !units::is_active("corosync.service")) {
-        return machine::leave();
+        return Ok(Departure::Alone);
     }
     let nodes = nodes::from_conf(&file::read()?);
     if force || nodes?.len() < 2 {
-        return machine::leave();
+        return Ok(Departure::Alone);
     }
     if !units::is_active("corosync.service") {
         return Err(Error::NotYet(format!(
@@ -265,6 +304,26 @@ pub fn leave(force: bool) -> Result<(), Error> {
              (`systemctl start pacemaker`), or run `quorate cluster remove {own}` on another node \
              and `quorate cluster leave --force` here"
         )));
+    }
+    Ok(Departure::ByJob)
+}
+
+pub(crate) fn plan_leave(force: bool) -> Result<Plan, Error> {
+    if departure(force)? == Departure::Alone {
+        let steps = [
+            "stop all resources and the cluster services on this host",
+            "back up the CIB, and delete the cluster's files",
+        ];
+        return Ok(Plan::of_steps("leave without notifying other nodes", steps));
+    }
+    other_node(&Cluster::connect()?)?;
+    Plan::of_job(leave_job)
+}
+
+/// Removes the local host from its cluster. With `force`, the other nodes are not notified.
+pub fn leave(force: bool) -> Result<(), Error> {
+    if departure(force)? == Departure::Alone {
+        return machine::leave();
     }
     leave_running_cluster()?;
     if !has_left() {
@@ -287,28 +346,33 @@ fn has_left() -> bool {
 /// The other nodes finish the job after this one has stopped.
 fn leave_running_cluster() -> Result<(), Error> {
     let cluster = Cluster::connect()?;
-    let own = cluster.own();
-    let other =
-        cluster.nodes.iter().find(|it| **it != own && cluster.has_node(it)).cloned().ok_or(
-            "no other node is running. Start one, or run `quorate cluster leave --force` to leave \
-         without notifying the others",
-        )?;
+    let (own, other) = (cluster.own(), other_node(&cluster)?);
     if cluster.has_earlier_release() {
         cluster.require(&[own.clone(), other.clone()])?;
         drop(cluster);
         return member::request_removal(&own, &other);
     }
     drop(cluster);
-    let mut plan = |cluster: &mut Cluster| {
-        let (removed, _) = first_step(cluster, std::slice::from_ref(&own), false)?;
-        let runs = units::is_active("pacemaker.service");
-        job(
-            cluster,
-            &if runs { Leaving::Running(own.clone()) } else { Leaving::Stopped(removed) },
-            &[],
-        )
-    };
-    member::run_until(&ThisHost, &jobs::printer(&|_| {}), &mut plan, &|_| has_left()).map(drop)
+    member::run_until(&ThisHost, &jobs::printer(&|_| {}), &mut leave_job, &|_| has_left()).map(drop)
+}
+
+fn other_node(cluster: &Cluster) -> Result<Node, Error> {
+    let other = cluster.nodes.iter().find(|it| **it != cluster.own() && cluster.has_node(it));
+    Ok(other.cloned().ok_or(
+        "no other node is running. Start one, or run `quorate cluster leave --force` to leave \
+         without notifying the others",
+    )?)
+}
+
+fn leave_job(cluster: &mut Cluster) -> Result<Job, Error> {
+    let own = cluster.own();
+    steps(cluster, std::slice::from_ref(&own), false)?;
+    let runs = units::is_active("pacemaker.service");
+    job(
+        cluster.start(),
+        &if runs { Leaving::Running(own) } else { Leaving::Stopped(vec![own]) },
+        &[],
+    )
 }
 
 #[cfg(test)]

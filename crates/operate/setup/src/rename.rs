@@ -1,18 +1,34 @@
 //! `quorate cluster rename`.
 
 use cib::settings::CLUSTER_NAME;
-use member::Error;
-use member::job::recipes;
+use member::job::{Job, recipes};
+use member::{Cluster, Error};
 use xml::Element;
 
+use crate::plan::Plan;
 use crate::{fence, jobs, layout};
 
 /// Writes the new cluster name to `corosync.conf` on all nodes. It takes effect at the next start.
 pub fn rename(name: &str) -> Result<(), Error> {
-    let renamed = |conf: &[u8]| layout::renamed(conf, name).map_err(Error::refused);
+    jobs::run(job(name)?)
+}
+
+fn job(name: &str) -> Result<impl Fn(&mut Cluster) -> Result<Job, Error>, Error> {
+    let renamed = move |conf: &[u8]| layout::renamed(conf, name).map_err(Error::refused);
     renamed(&corosync_conf::file::read()?)?;
     let title = format!("rename the cluster to {name}");
-    jobs::run(|cluster| Ok(recipes::change(&title, cluster.start(), renamed(&cluster.conf)?)))
+    Ok(move |cluster: &mut Cluster| {
+        Ok(recipes::change(&title, cluster.start(), renamed(&cluster.conf)?))
+    })
+}
+
+pub(crate) fn plan(name: &str) -> Result<Plan, Error> {
+    let in_cib =
+        || match fence::source().and_then(|mut it| set_name(&mut fence::read(&mut it)?, name)) {
+            Ok(()) => format!("The option cluster-name becomes {name}."),
+            Err(why) => kept(&why, name),
+        };
+    Ok(Plan::of_job(job(name)?)?.and((!base::paths::is_engine_only()).then(in_cib)))
 }
 
 /// The DC sets `cluster-name` only while the CIB has none. Returns a warning if the old one stays.

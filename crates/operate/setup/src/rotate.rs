@@ -2,11 +2,12 @@
 
 use corosync_conf::text::Conf;
 use corosync_conf::{file, key};
-use member::Error;
-use member::job::{Secret, recipes};
+use member::job::{Job, Secret, recipes};
+use member::{Cluster, Error};
 use ring::rand::{SecureRandom, SystemRandom};
 
 use crate::jobs;
+use crate::plan::Plan;
 
 /// What the new key means for the ring.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -45,13 +46,19 @@ fn encrypted(old: &[u8]) -> Result<(Vec<u8>, Ring), Error> {
 pub(crate) fn rotate(confirm: impl FnOnce(Ring) -> Result<(), Error>) -> Result<Ring, Error> {
     let (_, ring) = encrypted(&file::read()?)?;
     confirm(ring)?;
+    jobs::run(job).map(|()| ring)
+}
+
+fn job(cluster: &mut Cluster) -> Result<Job, Error> {
     let mut key = vec![0; key::SIZE];
     let no_key = || "cannot generate a key: the kernel returned no random data".to_owned();
     SystemRandom::new().fill(&mut key).map_err(|_| no_key())?;
-    jobs::run(|cluster| {
-        Ok(recipes::key(cluster.start(), encrypted(&cluster.conf)?.0, Secret(key.clone())))
-    })?;
-    Ok(ring)
+    Ok(recipes::key(cluster.start(), encrypted(&cluster.conf)?.0, Secret(key)))
+}
+
+pub(crate) fn plan() -> Result<(Plan, Ring), Error> {
+    let (_, ring) = encrypted(&file::read()?)?;
+    Ok((Plan::of_job(job)?, ring))
 }
 
 #[cfg(test)]

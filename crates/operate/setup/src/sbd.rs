@@ -9,8 +9,8 @@ mod change;
 pub(crate) mod local;
 pub(crate) mod restart;
 
-pub(crate) use change::for_token;
 pub use change::{Progress, change, enable, is_used, prepare, purge, reports, write};
+pub(crate) use change::{for_token, plan_change};
 pub use local::dump_headers;
 pub use member::sbd::options::{OPTIONS, devices};
 pub(crate) use member::sbd::with_node;

@@ -6,10 +6,11 @@ use std::time::Duration;
 
 use corosync_client::measurements::Measurements;
 use doctor::apply::{NodeReport, Nodes};
-use member::job::recipes;
+use member::job::{Job, recipes};
 use member::nodes::Node;
 use member::{Answer, Cluster, Error, Question};
 
+use crate::plan::Plan;
 use crate::{jobs, layout, sbd, witness};
 
 /// The service of an early release ignores the question, and so causes the full wait.
@@ -18,6 +19,14 @@ const REPLY_TIMEOUT: Duration = Duration::from_secs(10);
 /// Runs `quorate doctor`.
 pub(crate) fn run_doctor(argv: &[String]) -> i32 {
     doctor::run(argv, &mut LiveNodes, crate::health::reports)
+}
+
+fn job(cluster: &mut Cluster, timeout_ms: u32) -> Result<Job, Error> {
+    let new = layout::with_token(&cluster.conf, timeout_ms).map_err(Error::refused)?;
+    let new = witness::with_timeouts(&new, timeout_ms)?;
+    corosync_conf::proxmox::check_change(Some(&new))?;
+    let sbd = sbd::for_token(cluster, &new)?;
+    Ok(recipes::token(cluster.start(), new, timeout_ms, sbd))
 }
 
 /// The nodes of the running cluster.
@@ -40,13 +49,18 @@ impl Nodes for LiveNodes {
     }
 
     fn set_timeout(&mut self, timeout_ms: u32) -> Result<(), String> {
-        Ok(jobs::run(|cluster| {
-            let new = layout::with_token(&cluster.conf, timeout_ms).map_err(Error::refused)?;
-            let new = witness::with_timeouts(&new, timeout_ms)?;
-            corosync_conf::proxmox::check_change(Some(&new))?;
-            let sbd = sbd::for_token(cluster, &new)?;
-            Ok(recipes::token(cluster.start(), new, timeout_ms, sbd))
-        })?)
+        Ok(jobs::run(|cluster| job(cluster, timeout_ms))?)
+    }
+
+    fn plan(&mut self, timeout_ms: Option<u32>) -> Result<Vec<String>, String> {
+        let Plan(lines) = match timeout_ms {
+            Some(ms) => Plan::of_job(|cluster| job(cluster, ms))?,
+            None if sbd::is_used() => {
+                sbd::plan_change(&sbd::Request::default(), &|step| eprintln!("{step}"))?
+            }
+            None => Plan::default(),
+        };
+        Ok(lines)
     }
 
     fn adapt_fencing(&mut self) -> Result<(), String> {

@@ -18,9 +18,11 @@ mod settings;
 mod stream;
 pub(crate) mod voter;
 
+pub(crate) use change::{
+    Change, fences_by_watchdog, install, plan_install, removal_job, with_timeouts,
+};
 pub use change::{add, remove};
-pub(crate) use change::{fences_by_watchdog, replace, with_timeouts};
-pub(crate) use force::force_quorum;
+pub(crate) use force::{force_quorum, plan_forced_quorum};
 pub use settings::is_ours;
 pub use witness::conf::Request;
 pub(crate) use witness::conf::is_configured;

@@ -137,14 +137,8 @@ impl Runner<'_> {
             Question::Vote => Ok(nodes.iter().map(vote_of).collect()),
             question => ask(nodes, &question, REPLY_TIMEOUT).and_then(|it| it.all()),
         };
-        let lack =
-            |(Node { name, .. }, answer): &(Node, Answer)| match condition.judge(name, answer) {
-                Attempt::NotYet(why) => Some(Attempt::NotYet(format!("{name}: {why}"))),
-                Attempt::Failed(why) => Some(Attempt::Failed(format!("{name}: {why}"))),
-                _ => None,
-            };
         match answers {
-            Ok(answers) => answers.iter().find_map(lack).unwrap_or(Attempt::DONE),
+            Ok(answers) => condition.judge_all(&answers),
             Err(error) => Attempt::NotYet(error.into()),
         }
     }

@@ -172,6 +172,16 @@ impl Condition {
         }
     }
 
+    /// The first node for which the condition does not hold decides, and is named.
+    pub(crate) fn judge_all(&self, answers: &[(Node, Answer)]) -> Attempt {
+        let lack = |(Node { name, .. }, answer): &(Node, Answer)| match self.judge(name, answer) {
+            Attempt::NotYet(why) => Some(Attempt::NotYet(format!("{name}: {why}"))),
+            Attempt::Failed(why) => Some(Attempt::Failed(format!("{name}: {why}"))),
+            _ => None,
+        };
+        answers.iter().find_map(lack).unwrap_or(Attempt::DONE)
+    }
+
     /// Judges a node by its answer to [`Condition::question`].
     pub fn judge(&self, node: &str, answer: &Answer) -> Attempt {
         let unless = |holds, why: String| if holds { Attempt::DONE } else { Attempt::NotYet(why) };

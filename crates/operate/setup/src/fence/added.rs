@@ -9,6 +9,7 @@ use status::coverage::{Coverage, Known, Risk, Verdict, coverage};
 use xml::Element;
 
 use super::device::Device;
+use crate::plan::Plan;
 
 /// The new devices and the state of fencing with them.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -74,6 +75,21 @@ fn enable_fencing(cib: &mut Element) {
         if is_option && pair.get("value").and_then(parse_bool) == Some(false) {
             pair.set("value", "true");
         }
+    }
+}
+
+impl Added {
+    pub(crate) fn plan(&self) -> Plan {
+        let devices = self.ids.iter().map(|id| format!("add the device {id}"));
+        let delay =
+            self.survivor.iter().map(|it| format!("delay the fencing of {it} by {DELAY_S} s"));
+        let without = uncovered(&self.coverage);
+        let state = match without.is_empty() {
+            true => "Afterwards, fencing is enabled, and every node has a device.".into(),
+            false => format!("Still without a device afterwards: {}", without.join(", ")),
+        };
+        let risks = self.coverage.risks.iter().map(|it| format!("{it}. {}", it.advice()));
+        Plan::of_steps("add fencing", devices.chain(delay)).and([state]).and(risks)
     }
 }
 

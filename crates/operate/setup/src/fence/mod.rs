@@ -22,6 +22,7 @@ pub mod device;
 pub mod host;
 
 use crate::machine::{self, TOOL};
+use crate::plan::Plan;
 use added::Added;
 use device::{Device, Request};
 
@@ -88,18 +89,36 @@ fn prompt_secret(name: &str) -> Result<String, Error> {
     Ok(line.trim_end_matches(['\r', '\n']).to_owned())
 }
 
-/// Tests a device and adds it to the cluster. The first four arguments are those of
-/// [`Request::read`]. `timeout_s` is the limit for each call of the agent.
-/// `progress` is called for each test that passes. On failure, the configuration
-/// is unchanged.
-pub fn add(
+/// Devices that have passed their tests. The configuration is still unchanged.
+pub struct Tested {
+    source: Source,
+    before: Element,
+    after: Element,
+    added: Added,
+}
+
+impl Tested {
+    pub fn add(mut self) -> Result<Added, Error> {
+        change::commit(&mut self.source, &self.before, &self.after).map_err(Error::refused)?;
+        Ok(self.added)
+    }
+
+    pub(crate) fn plan(&self) -> Plan {
+        self.added.plan()
+    }
+}
+
+/// Tests a device for the cluster. The first four arguments are those of [`Request::read`].
+/// `timeout_s` is the limit for each call of the agent. `progress` is called for each test that
+/// passes.
+pub fn prepare(
     agent: &str,
     words: &[String],
     nodes: &[String],
     name: Option<&str>,
     timeout_s: Option<u32>,
     progress: &dyn Fn(&str),
-) -> Result<Added, Error> {
+) -> Result<Tested, Error> {
     let mut request = Request::read(agent, words, nodes, name).map_err(Error::refused)?;
     let places = AgentDirs::system();
     let program = places.fence_agent(agent).ok_or_else(|| {
@@ -123,8 +142,7 @@ pub fn add(
     devices.iter().try_for_each(|device| test(device, agent, &program, progress))?;
     let known = Known { votes: admin::problems::votes(), sbd: None };
     let (after, added) = added::add(&before, devices, &known);
-    change::commit(&mut source, &before, &after).map_err(Error::refused)?;
-    Ok(added)
+    Ok(Tested { source, before, after, added })
 }
 
 fn test(

@@ -7,6 +7,7 @@ use cib::settings::{HAVE_WATCHDOG, NO_QUORUM_POLICY, NoQuorum, Values};
 use corosync_conf::file;
 use corosync_conf::text::Conf;
 use corosync_conf::timeouts::Timeouts;
+use member::job::Job;
 use member::job::recipes::{self, SbdOrder};
 use member::sbd::{
     Change, Disks, Edit, Plan, Question, Report, Request, State, check_votes, why_sbd_must_run,
@@ -71,23 +72,40 @@ fn plan(cluster: &mut Cluster, request: &Request, conf: &[u8]) -> Result<(Plan, 
     Ok((plan, change))
 }
 
+/// `result` describes the state after the job.
+fn job(
+    cluster: &mut Cluster,
+    request: &Request,
+    progress: Progress,
+    result: &mut String,
+) -> Result<Job, Error> {
+    let start = cluster.start();
+    let (plan, change) = plan(cluster, request, &start.conf)?;
+    for (node, settings) in &plan.restarts {
+        let is_software = settings.watchdog.driver.as_deref() == Some(SOFTDOG);
+        let weak = if is_software { ", which fails if the kernel hangs" } else { "" };
+        progress(&format!("{node}: will use the watchdog {}{weak}", settings.watchdog.device));
+    }
+    let DiskTimeouts { watchdog_s, msgwait_s, .. } = plan.timeouts;
+    *result = format!(
+        "sbd's watchdog timeout is {watchdog_s} s; a lost node counts as reset after {msgwait_s} s"
+    );
+    Ok(recipes::sbd("configure sbd", start, &change))
+}
+
+pub(crate) fn plan_change(
+    request: &Request,
+    progress: Progress,
+) -> Result<crate::plan::Plan, Error> {
+    let mut result = String::new();
+    let plan = crate::plan::Plan::of_job(|cluster| job(cluster, request, progress, &mut result))?;
+    Ok(plan.and([format!("Afterwards, {result}.")]))
+}
+
 /// Sets sbd up, or changes it. Nodes whose settings change restart, one at a time.
 pub fn change(request: &Request, progress: Progress) -> Result<(), Error> {
     let mut result = String::new();
-    jobs::run_with_notes(progress, |cluster| {
-        let start = cluster.start();
-        let (plan, change) = plan(cluster, request, &start.conf)?;
-        for (node, settings) in &plan.restarts {
-            let is_software = settings.watchdog.driver.as_deref() == Some(SOFTDOG);
-            let weak = if is_software { ", which fails if the kernel hangs" } else { "" };
-            progress(&format!("{node}: will use the watchdog {}{weak}", settings.watchdog.device));
-        }
-        let DiskTimeouts { watchdog_s, msgwait_s, .. } = plan.timeouts;
-        result = format!(
-            "sbd's watchdog timeout is {watchdog_s} s; a lost node counts as reset after {msgwait_s} s"
-        );
-        Ok(recipes::sbd("configure sbd", start, &change))
-    })?;
+    jobs::run_with_notes(progress, |cluster| job(cluster, request, progress, &mut result))?;
     progress(&result);
     let without = added::without_device(&read_cib()?);
     if !without.is_empty() {

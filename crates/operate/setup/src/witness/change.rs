@@ -13,7 +13,7 @@ use corosync_conf::text::{Conf, EditError};
 use corosync_conf::timeouts::Timeouts;
 use member::Cluster;
 use member::Error;
-use member::job::{Condition, Secret, recipes};
+use member::job::{Condition, Job, Secret, recipes};
 use member::nodes::{self, Node, names};
 use witness::conf::{
     Device, Request, is_configured, with_other_witness, with_witness, without_witness,
@@ -23,6 +23,7 @@ use witness::wire::{Fault, Kind, Message, Tls};
 use super::settings::{Credentials, is_ours};
 use super::stream::{self, Stream};
 use crate::code::JoinCode;
+use crate::plan::Plan;
 use crate::tls::{self, Identity};
 use crate::{jobs, machine};
 
@@ -41,39 +42,44 @@ pub(crate) fn with_timeouts(text: &[u8], token_ms: u32) -> Result<Vec<u8>, Error
     edit().map_err(|error: EditError| error.to_string()).map_err(Error::Refused)
 }
 
-/// Connects to the witness and, with a code, enrols a new certificate.
-fn enrol(device: &Device, code: Option<JoinCode>) -> io::Result<Credentials> {
-    let mut stream = Stream::connect(&device.host, device.port, TIMEOUT)?;
-    let until = Instant::now() + TIMEOUT;
-    let ask = |stream: &mut Stream, request: Message| {
-        stream.send(&request)?;
-        while Instant::now() < until {
-            stream::wait(&mut [stream.poll_fd()], Some(until - Instant::now()));
-            stream.transfer()?;
-            let Some(reply) = stream.next_message() else { continue };
-            let reply = reply.map_err(|_| io::Error::other("it is not a witness"))?;
-            return match reply.fault {
-                None | Some(Fault::None) => Ok(reply),
-                Some(fault) => Err(io::Error::other(fault.explanation())),
-            };
-        }
-        Err(io::Error::other("it does not answer"))
-    };
-    let cluster = Some(device.client.cluster.clone());
-    let reply = ask(&mut stream, Message { cluster, ..Message::new(Kind::Preinit, Some(1)) })?;
-    match (code, reply.tls.unwrap_or(Tls::Off)) {
-        (None, Tls::Required) => Err(io::Error::other("it requires TLS, and so a code")),
-        (None, _) => Ok(Credentials { tls: None }),
-        (Some(_), Tls::Off) => Err(io::Error::other("it does not offer TLS")),
-        (Some(code), _) => {
-            let own = Identity::generate().map_err(io::Error::other)?;
-            stream.send(&Message::new(Kind::StartTls, Some(2)))?;
-            stream.start_tls(tls::connect_as(&own, code.fingerprint)?)?;
-            let secret = Some(code.secret.number());
-            ask(&mut stream, Message { secret, ..Message::new(Kind::Enrol, Some(3)) })?;
-            Ok(Credentials { tls: Some((code.fingerprint, own)) })
-        }
+fn ask(stream: &mut Stream, request: Message, until: Instant) -> io::Result<Message> {
+    stream.send(&request)?;
+    while Instant::now() < until {
+        stream::wait(&mut [stream.poll_fd()], Some(until - Instant::now()));
+        stream.transfer()?;
+        let Some(reply) = stream.next_message() else { continue };
+        let reply = reply.map_err(|_| io::Error::other("it is not a witness"))?;
+        return match reply.fault {
+            None | Some(Fault::None) => Ok(reply),
+            Some(fault) => Err(io::Error::other(fault.explanation())),
+        };
     }
+    Err(io::Error::other("it does not answer"))
+}
+
+/// Connects to the witness, and checks that it uses TLS if there is a code.
+fn connect(device: &Device, code: Option<JoinCode>) -> io::Result<Stream> {
+    let mut stream = Stream::connect(&device.host, device.port, TIMEOUT)?;
+    let cluster = Some(device.client.cluster.clone());
+    let request = Message { cluster, ..Message::new(Kind::Preinit, Some(1)) };
+    match (code, ask(&mut stream, request, Instant::now() + TIMEOUT)?.tls.unwrap_or(Tls::Off)) {
+        (None, Tls::Required) => Err(io::Error::other("it requires TLS, and so a code")),
+        (Some(_), Tls::Off) => Err(io::Error::other("it does not offer TLS")),
+        _ => Ok(stream),
+    }
+}
+
+/// With a code, enrols a new certificate.
+fn enrol(device: &Device, code: Option<JoinCode>) -> io::Result<Credentials> {
+    let mut stream = connect(device, code)?;
+    let Some(code) = code else { return Ok(Credentials { tls: None }) };
+    let own = Identity::generate().map_err(io::Error::other)?;
+    stream.send(&Message::new(Kind::StartTls, Some(2)))?;
+    stream.start_tls(tls::connect_as(&own, code.fingerprint)?)?;
+    let request =
+        Message { secret: Some(code.secret.number()), ..Message::new(Kind::Enrol, Some(3)) };
+    ask(&mut stream, request, Instant::now() + TIMEOUT)?;
+    Ok(Credentials { tls: Some((code.fingerprint, own)) })
 }
 
 /// Waits until `flag` has this value on all nodes. Returns the names of the others.
@@ -99,58 +105,83 @@ fn code_of(request: &Request) -> Result<Option<JoinCode>, Error> {
     code.map_err(Error::refused)
 }
 
-/// Enrols the cluster, and runs the job that installs the file that `edit` returns.
-fn install(
+/// How a command changes the witness in `corosync.conf`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Change {
+    Add,
+    /// The old witness is not needed, and the votes that the engines expect do not change.
+    Replace,
+}
+
+fn edited(
+    cluster: &Cluster,
     request: &Request,
-    edit: impl Fn(&Cluster) -> Result<(Vec<u8>, Device), Error>,
-) -> Result<String, Error> {
+    change: Change,
+) -> Result<(Vec<u8>, Device), Error> {
+    if change == Change::Add {
+        let token = Cmap::connect().and_then(|mut cmap| cmap.get_u32("runtime.config.totem.token"));
+        let token = token.ok().flatten().ok_or("corosync does not report its token timeout")?;
+        return Ok(with_witness(&cluster.conf, request, token)?);
+    }
+    let edited = with_other_witness(&cluster.conf, request)?;
+    if !is_ours() {
+        return Err("corosync-qdevice is the witness's client here. Change \
+                    quorum.device.net.host in corosync.conf on all nodes, and restart that service"
+            .into());
+    }
+    cluster.require_this_release().map(|()| edited)
+}
+
+/// `credentials` contacts the witness, and returns the contents of their file.
+fn job(
+    cluster: &Cluster,
+    request: &Request,
+    change: Change,
+    credentials: impl FnOnce(&Device) -> io::Result<Vec<u8>>,
+) -> Result<Job, Error> {
+    let (new, device) = edited(cluster, request, change)?;
+    let (host, port) = (device.host.clone(), device.port);
+    if machine::is_own_or_node(&host, &cluster.conf) {
+        return Err(format!(
+            "{host} is a node of this cluster; a witness must run on another host"
+        )
+        .into());
+    }
+    cluster.require(&cluster.nodes)?;
+    let secret = credentials(&device).map_err(|error| {
+        format!(
+            "cannot use the witness at {host}, TCP port {port}: {error}. Nothing was changed; \
+             `quorate witness code` on that host prints the command with a new code"
+        )
+    })?;
+    let vote = Condition::Vote { host, port, limit: TIMEOUT + device.test_timeout };
+    Ok(recipes::witness(cluster.start(), new, Secret(secret), vote))
+}
+
+/// Enrols the cluster, and runs the job that installs the witness.
+pub(crate) fn install(request: &Request, change: Change) -> Result<String, Error> {
     // A code works only once, but the job is planned again if another one comes first.
     let (code, mut enrolled, mut done) = (code_of(request)?, None, String::new());
     jobs::run(|cluster| {
-        let (new, device) = edit(cluster)?;
-        let (host, port) = (device.host.clone(), device.port);
-        if machine::is_own_or_node(&host, &cluster.conf) {
-            return Err(format!(
-                "{host} is a node of this cluster; a witness must run on another host"
-            )
-            .into());
-        }
-        cluster.require(&cluster.nodes)?;
-        let credentials = enrolled.take().map_or_else(|| enrol(&device, code), Ok).map_err(|error| {
-            format!(
-                "cannot use the witness at {host}, TCP port {port}: {error}. Nothing was changed; \
-                 `quorate witness code` on that host prints the command with a new code"
-            )
-        })?;
-        let secret =
-            Secret(serde_json::to_vec(enrolled.insert(credentials)).map_err(Error::refused)?);
-        done = format!("all nodes have the vote of the witness {host}");
-        let vote = Condition::Vote { host, port, limit: TIMEOUT + device.test_timeout };
-        Ok(recipes::witness(cluster.start(), new, secret, vote))
+        job(cluster, request, change, |device| {
+            done = format!("all nodes have the vote of the witness {}", device.host);
+            let credentials = enrolled.take().map_or_else(|| enrol(device, code), Ok)?;
+            Ok(serde_json::to_vec(enrolled.insert(credentials))?)
+        })
     })?;
     Ok(done)
 }
 
-/// Gives a running cluster a witness.
-pub fn add(request: &Request) -> Result<String, Error> {
-    install(request, |cluster| {
-        let token = Cmap::connect().and_then(|mut cmap| cmap.get_u32("runtime.config.totem.token"));
-        let token = token.ok().flatten().ok_or("corosync does not report its token timeout")?;
-        Ok(with_witness(&cluster.conf, request, token)?)
-    })
+pub(crate) fn plan_install(request: &Request, change: Change) -> Result<Plan, Error> {
+    let code = code_of(request)?;
+    let contact = |device: &Device| connect(device, code).map(|_| Vec::new());
+    let plan = Plan::of_job(|cluster| job(cluster, request, change, contact))?;
+    Ok(plan.and(code.map(|_| "The code was not checked, because it works only once.")))
 }
 
-/// Moves a running cluster to another witness. The old one is not needed, and the votes that the
-/// engines expect do not change.
-pub(crate) fn replace(request: &Request) -> Result<String, Error> {
-    install(request, |cluster| {
-        let edited = with_other_witness(&cluster.conf, request)?;
-        if !is_ours() {
-            return Err("corosync-qdevice is the witness's client here. Change \
-                        quorum.device.net.host in corosync.conf on all nodes, and restart that service".into());
-        }
-        cluster.require_this_release().map(|()| edited)
-    })
+/// Gives a running cluster a witness.
+pub fn add(request: &Request) -> Result<String, Error> {
+    install(request, Change::Add)
 }
 
 /// Two such nodes need a witness: without one, a split would reset both.
@@ -184,13 +215,15 @@ fn check_removal(conf: &[u8]) -> Result<(), Error> {
     Ok(())
 }
 
+pub(crate) fn removal_job(cluster: &mut Cluster) -> Result<Job, Error> {
+    check_removal(&cluster.conf)?;
+    let new = without_witness(&cluster.conf).map_err(Error::refused)?;
+    Ok(recipes::no_witness(cluster.start(), new))
+}
+
 /// Removes the quorum device from a running cluster.
 pub fn remove() -> Result<String, Error> {
-    jobs::run(|cluster| {
-        check_removal(&cluster.conf)?;
-        let new = without_witness(&cluster.conf).map_err(Error::refused)?;
-        Ok(recipes::no_witness(cluster.start(), new))
-    })?;
+    jobs::run(removal_job)?;
     let nodes = nodes::from_conf(&file::read()?)?;
     Ok(match await_flag(&nodes, FLAG_QDEVICE_REGISTERED, false, TIMEOUT) {
         None => "the cluster has no witness any more".into(),

@@ -9,7 +9,7 @@ use corosync_client::votequorum::{FLAG_QDEVICE_CAST_VOTE, FLAG_QUORATE, Votequor
 use corosync_conf::file;
 use corosync_conf::text::Conf;
 use member::Error;
-use member::nodes::names;
+use member::nodes::{Node, names};
 use member::{Cluster, Question};
 use witness::TROUBLE_KEY;
 use witness::conf::Device;
@@ -17,11 +17,24 @@ use witness::wire::Denial;
 
 use super::change::{TIMEOUT, await_flag};
 use super::settings::is_ours;
+use crate::plan::Plan;
 
-/// `confirm` gets what the administrator must verify.
-pub(crate) fn force_quorum(
-    confirm: impl FnOnce(&str) -> Result<(), Error>,
-) -> Result<String, Error> {
+/// A partition that lacks quorum, and could be given the vote.
+struct Partition {
+    cluster: Cluster,
+    engine: Votequorum,
+    device: Device,
+    members: Vec<Node>,
+    /// What the administrator must verify.
+    checks: String,
+}
+
+fn failed(error: CsError) -> String {
+    format!("corosync rejects the request ({error}); see `corosync-quorumtool -s`")
+}
+
+/// `None` if the partition has quorum.
+fn check() -> Result<Option<Partition>, Error> {
     let text = file::read()?;
     let conf = Conf::parse(&text).map_err(Error::refused)?;
     let device = Device::read(&conf, 0)?.ok_or(
@@ -37,12 +50,9 @@ pub(crate) fn force_quorum(
         );
     }
     let mut cluster = Cluster::connect()?;
-    let failed = |error: CsError| {
-        format!("corosync rejects the request ({error}); see `corosync-quorumtool -s`")
-    };
     let mut engine = Votequorum::connect().map_err(failed)?;
     if engine.info(NodeId(0)).map_err(failed)?.flags & FLAG_QUORATE != 0 {
-        return Ok("this partition has quorum; nothing was changed".into());
+        return Ok(None);
     }
     check_no_holder()?;
     let (members, missing): (Vec<_>, _) =
@@ -50,13 +60,35 @@ pub(crate) fn force_quorum(
     cluster.require_this_release()?;
     cluster.ask(&members, &Question::Vote, TIMEOUT)?;
     let missing = names(&missing).unwrap_or_default();
-    confirm(&format!(
+    let checks = format!(
         "This partition will start the services without the witness's consent. Verify first:\n  \
          These nodes are powered off, not just unreachable: {missing}. Otherwise services can run twice.\n  \
          They stay off until they can reach this node.\n  \
          The configuration and the replicated data here are recent enough. Later changes on those nodes are missing.\n\
          When they return, the configuration with more changes replaces the other. To keep this one, raise admin_epoch (witness.md)."
-    ))?;
+    );
+    Ok(Some(Partition { cluster, engine, device, members, checks }))
+}
+
+pub(crate) fn plan_forced_quorum() -> Result<Plan, Error> {
+    let Some(Partition { members, checks, .. }) = check()? else {
+        return Ok(Plan::default().and(["This partition has quorum."]));
+    };
+    let steps = [
+        format!("give {} the witness's vote", names(&members).unwrap_or_default()),
+        "lower the expected votes if quorum needs that".into(),
+    ];
+    Ok(Plan::of_steps("force quorum", steps).and(checks.lines()))
+}
+
+/// `confirm` gets what the administrator must verify.
+pub(crate) fn force_quorum(
+    confirm: impl FnOnce(&str) -> Result<(), Error>,
+) -> Result<String, Error> {
+    let Some(Partition { mut cluster, mut engine, device, members, checks }) = check()? else {
+        return Ok("this partition has quorum; nothing was changed".into());
+    };
+    confirm(&checks)?;
     cluster.ask(&members, &Question::ForceVote(members.clone()), TIMEOUT)?;
     let limit = TIMEOUT + device.client.timeout * 2;
     if let Some(names) = await_flag(&members, FLAG_QDEVICE_CAST_VOTE, true, limit) {
