@@ -67,14 +67,18 @@ fn count_steps(script: Script) -> usize {
     rank(&run).position
 }
 
-fn interrupt(script: Script, step: usize, moment: Moment, blow: Blow) {
-    println!("{:?}, step {}, {moment:?}, {blow:?}", script.1, step + 1);
-    let mut run = begin(script);
+fn run_until(run: &mut Jobs, step: usize, moment: Moment) {
     run.wait_for(|run| {
         let (stored, done) = (rank(run), run.driver.1.shared.rules.performed);
         let is_performed = (done.serial, done.position) >= (stored.serial, step);
         stored.position > step || matches!(moment, Moment::Performed) && is_performed
     });
+}
+
+fn interrupt(script: Script, step: usize, moment: Moment, blow: Blow) {
+    println!("{:?}, step {}, {moment:?}, {blow:?}", script.1, step + 1);
+    let mut run = begin(script);
+    run_until(&mut run, step, moment);
     match blow {
         Blow::CommandStopped => run.driver.1.lose_terminals(&mut run.cluster),
         Blow::Cancelled => {
@@ -164,6 +168,31 @@ fn the_witness_client_runs_until_the_engines_have_reloaded_in_an_undo() {
     assert!(run.cluster.setups.iter().all(|it| it.device.is_some()));
     assert!(end(&mut run).is_err());
     assert!(run.cluster.setups.iter().all(|it| it.device.is_none()));
+}
+
+#[test]
+#[ignore = "long"]
+fn long_a_majority_has_quorum_while_the_removal_of_the_witness_waits_for_a_node() {
+    let mut lacking = Vec::new();
+    for (nodes, votes) in [(3, Votes::Lms), (4, Votes::Ffsplit)] {
+        for (step, moment) in
+            [(0, Moment::Ended), (1, Moment::Performed), (1, Moment::Ended), (2, Moment::Ended)]
+        {
+            let mut run = begin((Mix { votes, ..Mix::plain(nodes) }, &[Witness]));
+            run_until(&mut run, step, moment);
+            run.inject(Fault::PowerCut(nodes - 1), seconds(200));
+            run.run_for(seconds(20));
+            // It boots with the new file, while the others may still use the old one.
+            run.inject(Fault::PowerCut(0), seconds(10));
+            run.run_for(seconds(90));
+            let without = (0..nodes - 1).filter(|at| !run.cluster.is_quorate(*at));
+            lacking.extend(
+                without.map(|at| format!("n{} of {nodes}, step {step}, {moment:?}", at + 1)),
+            );
+            assert_eq!(end(&mut run), Ok(()));
+        }
+    }
+    assert!(lacking.is_empty(), "{lacking:#?}");
 }
 
 #[test]
