@@ -102,7 +102,8 @@ fn main() {
     let name = name_of(&args[0]);
     match applets.iter().find(|applet| applet.name == name) {
         Some(applet) => {
-            let is_dry_run = args.get(1).is_some_and(|arg| arg == tools::plan::OPTION);
+            let is_dry_run = args.get(1).is_some_and(|arg| arg == tools::plan::OPTION)
+                && !own::parses_plan(applet.name);
             let status = if is_dry_run {
                 args.remove(1);
                 tools::plan::run(applet.name, &args, crm::run)

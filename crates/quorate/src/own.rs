@@ -23,6 +23,12 @@ pub fn explains_access(name: &str) -> bool {
     name == "service" || PLANNED_WORK.contains(&name)
 }
 
+/// Whether `--plan` is an option of the command, or of one of its subcommands.
+pub fn parses_plan(name: &str) -> bool {
+    let has_option = |it: &&Command| it.get_arguments().any(|it| it.get_id() == "plan");
+    all().any(|it| it.get_name() == name && tree(&it).iter().any(has_option))
+}
+
 /// Each heading with its commands.
 pub fn groups() -> Vec<(&'static str, Vec<Command>)> {
     let all = [
@@ -57,4 +63,43 @@ pub fn subcommands(command: &Command) -> impl Iterator<Item = &Command> {
 /// A command and all its subcommands.
 pub fn tree(command: &Command) -> Vec<&Command> {
     std::iter::once(command).chain(subcommands(command).flat_map(tree)).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The commands that change no running cluster, or only applications' data in it. A name also
+    /// covers its subcommands.
+    #[rustfmt::skip]
+    const WITHOUT_PLAN: &[&str] = &[
+        // They read.
+        "status", "incident", "timeline", "explain", "whatif", "survive", "changes", "export",
+        "service list", "alert list", "alert test", "token list", "web",
+        // They work on a host that is not in a cluster, or on files.
+        "install", "uninstall", "import", "cluster create", "witness",
+        // It starts a server. `join` changes the cluster.
+        "cluster code",
+        "lock", "kv", "events",
+        "demo", "lab", "acceptance", "sim", "bench", "docs", "schemas",
+    ];
+
+    fn without_plan(path: &str, command: &Command) -> Vec<String> {
+        if WITHOUT_PLAN.contains(&path) || command.get_arguments().any(|it| it.get_id() == "plan") {
+            return Vec::new();
+        }
+        match Vec::from_iter(subcommands(command))[..] {
+            [] => vec![path.to_owned()],
+            ref all => all
+                .iter()
+                .flat_map(|it| without_plan(&format!("{path} {}", it.get_name()), it))
+                .collect(),
+        }
+    }
+
+    #[test]
+    fn every_command_that_changes_a_running_cluster_has_a_plan() {
+        let missing = Vec::from_iter(all().flat_map(|it| without_plan(it.get_name(), &it)));
+        assert_eq!(missing, [""; 0]);
+    }
 }

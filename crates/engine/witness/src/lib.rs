@@ -19,3 +19,5 @@ pub mod wire;
 
 /// The cmap key with the reason why the witness does not serve this node. It is empty otherwise.
 pub const TROUBLE_KEY: &str = "quorate.witness_trouble";
+/// The cmap key in which the client leaves its [`Memory`](client::Memory), as JSON.
+pub const MEMORY_KEY: &str = "quorate.witness_memory";

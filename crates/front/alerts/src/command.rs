@@ -17,7 +17,9 @@ use crate::settings::{Settings, key};
 use crate::{sender, webhook};
 
 pub fn command() -> Command {
+    let plan = flag(PLAN, ' ', "show what would change, but change nothing");
     let common = [
+        plan.clone(),
         value(
             key::LEVEL,
             ' ',
@@ -74,7 +76,7 @@ pub fn command() -> Command {
             cli::command("add", "add an alert").subcommand_required(true).subcommands([webhook, mail]),
             cli::command("list", "list the alerts").arg(cli::json()),
             cli::command("test", "send a message from this node now").args([operand("ALERT", "its name (default: all)"), cli::json()]),
-            cli::command("remove", "remove an alert").arg(operand("ALERT", "its name").required(true)),
+            cli::command("remove", "remove an alert").args([operand("ALERT", "its name").required(true), plan]),
         ])
         .after_help("Exit status: 0 success, 1 failure, 64 invalid command line.")
 }
@@ -83,6 +85,7 @@ pub fn command() -> Command {
 const TOOL: &str = "quorate-alert";
 const PASSWORD_FILE: &str = "password-file";
 const AUTHORIZATION_FILE: &str = "authorization-file";
+const PLAN: &str = "plan";
 const PROXY: &str = "proxy";
 const NO_INCIDENTS: &str = "no-incidents";
 /// At most this many bytes are read from the password file.
@@ -117,11 +120,14 @@ fn dispatch(parsed: &Parsed) -> Result<(), Error> {
     match (&words[..], parsed.items.iter().find(|it| it.name != "json")) {
         (["add", "webhook", url], _) => add(&location, Medium::Webhook, url, parsed),
         (["add", "mail", to], _) => add(&location, Medium::Mail, to, parsed),
+        (["remove", name], Some(option)) if option.name == PLAN && parsed.items.len() == 1 => {
+            remove(&location, name, parsed)
+        }
         (_, Some(option)) => Err(usage(&format!("--{} is an option of `add`", option.name))),
         (["list"], _) => list(&location, parsed.has("json")),
         (["test"], _) => test(&location, None, parsed.has("json")),
         (["test", name], _) => test(&location, Some(name), parsed.has("json")),
-        (["remove", name], _) => remove(&location, name),
+        (["remove", name], _) => remove(&location, name, parsed),
         _ => Err(usage(&"expected add, list, test [NAME] or remove NAME")),
     }
 }
@@ -137,15 +143,19 @@ fn unknown(name: &str) -> Error {
     Error::Failed(format!("no alert is named {name:?}; `quorate alert list` shows the names"))
 }
 
-/// Commits what `edit` changes in the CIB.
+/// Commits what `edit` changes in the CIB, except with `--plan`. An alert affects no resource.
 fn change<T>(
     location: &CibLocation,
+    parsed: &Parsed,
     edit: impl FnOnce(&mut Element) -> Result<T, Error>,
 ) -> Result<T, Error> {
     let mut source = location.open(TOOL, OpenMode::ReadWrite).map_err(unreadable)?;
     let read = source.document().map_err(unreadable)?;
     let mut wanted = read.clone();
     let result = edit(&mut wanted)?;
+    if parsed.has(PLAN) {
+        return Ok(result);
+    }
     let committed = admin::change::commit(&mut source, &read, &wanted);
     committed.map_err(|error| Error::Failed(error.to_string()))?;
     Ok(result)
@@ -214,7 +224,7 @@ fn add(
     let new_key = (is_signed && !parsed.has(PASSWORD_FILE)).then(new_key).transpose()?;
     entry.settings.extend(new_key.clone().map(|secret| (key::PASSWORD.into(), secret)));
     let program = base::program::path();
-    change(location, |cib| {
+    change(location, parsed, |cib| {
         let entries = Entry::all(cib);
         let is_taken = |name: &String| {
             cib.find_id(name).is_some()
@@ -235,6 +245,10 @@ fn add(
         cib.child_or_new("configuration").child_or_new("alerts").push(element);
         Ok(())
     })?;
+    if parsed.has(PLAN) {
+        println!("Would add the alert {}: {}", entry.id, alert.target);
+        return Ok(());
+    }
     println!("Added the alert {0}: {1}\nTest it: quorate alert test {0}", entry.id, alert.target);
     if let Some(key) = new_key {
         println!("Signing key, for the receiver: {key}");
@@ -277,13 +291,17 @@ fn list(location: &CibLocation, as_json: bool) -> Result<(), Error> {
     Ok(())
 }
 
-fn remove(location: &CibLocation, name: &str) -> Result<(), Error> {
-    change(location, |cib| {
+fn remove(location: &CibLocation, name: &str, parsed: &Parsed) -> Result<(), Error> {
+    change(location, parsed, |cib| {
         let is_ours = Entry::all(cib).iter().any(|entry| entry.id == name);
         let section = cib.at_mut(&["configuration", "alerts"]).filter(|_| is_ours);
         section.ok_or_else(|| unknown(name))?.retain_children(|alert| alert.id() != Some(name));
         Ok(())
-    })
+    })?;
+    if parsed.has(PLAN) {
+        println!("Would remove the alert {}.", escape_line(name));
+    }
+    Ok(())
 }
 
 fn test(location: &CibLocation, name: Option<&str>, as_json: bool) -> Result<(), Error> {

@@ -16,14 +16,16 @@ use cib::journal::{Journal, Walk};
 use cib::merge;
 use cib::store::{DIRECTORY, Store};
 use cli::{Command, Parsed, flag, operand, value};
+use plans::comparison::Reader;
 use plans::jobs::Watch;
-use plans::{Local, commit};
+use plans::{Host, Local, Prediction, commit, refusal};
 use programs::wait;
 use serde_json::{Value, json};
-use status::model::Time;
+use status::model::{Time, build};
 use xml::Element;
 
 use crate::output::{self, Fail, Out, print_escaped};
+use crate::work::{Console, require_no_stop};
 
 /// The CIB manager writes the change journal up to three seconds after a change.
 const JOURNAL_TIMEOUT: Duration = Duration::from_secs(5);
@@ -48,7 +50,8 @@ pub fn undo_command() -> Command {
                     "a number from `quorate changes` (default: an administrator's last change)",
                 ),
                 flag("plan", ' ', "show what would change, but change nothing"),
-                flag("force", ' ', "undo even if that restores an invalid value or breaks fencing"),
+                flag("no-stop", ' ', "refuse a plan that leaves a running service stopped"),
+                flag("force", ' ', "undo even if that restores an invalid value, breaks fencing, or gets a node fenced"),
             ]),
     )
 }
@@ -60,9 +63,9 @@ pub fn changes(location: &CibLocation, args: &[String]) -> i32 {
 }
 
 pub fn undo_one(location: &CibLocation, args: &[String]) -> i32 {
-    output::run_own("quorate undo", undo_command(), args, |parsed, out| {
+    output::run_own("quorate undo", undo_command(), args, |parsed, _| {
         if !parsed.has("plan") || plan::is_dry_run(location) {
-            return undo_change(location, parsed, out);
+            return undo_change(location, parsed);
         }
         let status = crate::plan::preview("undo", None, |copy| undo_one(copy, args));
         Ok(CrmExit::from_code(status).unwrap_or(CrmExit::Error))
@@ -188,7 +191,7 @@ fn list(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
     Ok(CrmExit::Ok)
 }
 
-fn undo_change(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
+fn undo_change(location: &CibLocation, parsed: &Parsed) -> Result<CrmExit, Fail> {
     let mut source = open(location, OpenMode::ReadWrite)?;
     let (journal, now) = journal(&mut source)?;
     let version = match parsed.rest.first() {
@@ -234,16 +237,34 @@ fn undo_change(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result
     let undone = merge::merge(&now, &undone, &now)
         .map_err(|all| failure(CommitError::Conflicts(all).into()))?;
     let stops = plans::stops::needed(&now, &undone, Time::now())?;
+    let known = (build::input(&now, Time::now().s()), Local(location.clone()).voters());
+    let predicted =
+        Prediction::new(&stops, (&now, &undone), &[], &[], known, &secrets::of(&[&now, &undone]));
+    refusal::require_none(&predicted.harms, force)?;
+    if parsed.has("no-stop") {
+        require_no_stop(&predicted.forecast.stopped(), "Repeat")?;
+    }
+    let announced = predicted.summary.announced();
+    let is_followed = !announced.is_empty() && !plan::is_dry_run(location);
+    let reader = is_followed.then(|| Reader::begin(location, announced));
+    let mut console = Console::new(parsed);
     if stops.is_empty() || plan::is_dry_run(location) {
         undo(&mut source, &journal, version, force).map_err(failure)?;
     } else if let Some(deletion) =
         commit::stop_first(&Local(location.clone()), stops, (&now, &undone), force)?.deletion
     {
         print_escaped(&format!("Stopping {} first\n", deletion.names()));
-        deletion.follow(&mut Watch::open(location)?, &mut |_| {})?;
+        if let Err(error) = deletion.follow(&mut Watch::open(location)?, &mut |_| {}) {
+            return console.conclude_with(
+                reader.map(|it| it.compare()).unwrap_or_default(),
+                Err(error.into()),
+            );
+        }
     }
-    out.line(&format!("Change {} is taken back: the undo made these changes", number(version)));
+    console.line(&format!("Change {} is taken back: the undo made these changes", number(version)));
     let lines = summarize(&after, &before, &secrets::of(&[&before, &after]));
-    lines.iter().chain(&left).for_each(|line| out.line(&format!("    {line}")));
-    Ok(CrmExit::Ok)
+    lines.iter().chain(&left).for_each(|line| console.line(&format!("    {line}")));
+    let Some(reader) = reader else { return Ok(CrmExit::Ok) };
+    let followed = console.follow(&reader, &mut Watch::open(location)?);
+    console.conclude(&reader, followed).map(|()| CrmExit::Ok)
 }

@@ -93,6 +93,12 @@ impl State {
         is_local.then(admin::daemons::observe_engine).unwrap_or_default()
     }
 
+    /// What the forecast needs besides the CIB.
+    pub fn facts(&self, location: &CibLocation) -> status::forecast::Facts {
+        let voters = (self.live && location.is_local()).then(admin::problems::voters).flatten();
+        status::forecast::Facts { voters, readiness: self.readiness(location).into() }
+    }
+
     /// The nodes' reports on the resources that the user may read.
     pub fn readiness(&self, location: &CibLocation) -> status::readiness::Readiness {
         let all = if self.live { admin::readiness::read(location) } else { Default::default() };

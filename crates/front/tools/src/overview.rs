@@ -177,9 +177,7 @@ fn evaluate(location: &CibLocation, readings: &mut Readings) -> (Model, Vec<Prob
     readings.observed.not_survived.clear();
     let (model, problems) = readings.evaluate(cib.as_deref(), &secrets, mask);
     let idle = cib.as_ref().filter(|_| model.status.live && model.status.at_rest);
-    match idle.and_then(|cib| {
-        Survival::simulate(cib, readings.quorum_after_a_loss(), &readings.readiness, || false)
-    }) {
+    match idle.and_then(|cib| Survival::simulate(cib, readings.facts(), || false)) {
         Some(survival) if !survival.not_survived.is_empty() => {
             readings.observed.not_survived = survival.not_survived;
             readings.evaluate(cib.as_deref(), &secrets, mask)

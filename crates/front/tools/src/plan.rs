@@ -5,7 +5,9 @@ use admin::plan::{DryRun, Outcome};
 use admin::review::{Force, Review};
 use admin::source::{CibCommand, CibLocation};
 use base::CrmExit;
+use plans::refusal::Harm;
 use plans::{Effect, Op, Prediction};
+use status::forecast::Facts;
 use status::model::Time;
 use status::problems::texts;
 
@@ -74,7 +76,8 @@ fn is_request(op: &Op) -> bool {
 fn unsupported_reason(name: &str, args: &[String]) -> Option<String> {
     if !COMMANDS.contains(&name) {
         return Some(format!(
-            "{name} does not support {OPTION}; only these commands do: {}",
+            "{name} does not support {OPTION}; only these commands do: {}, and those of \
+             `quorate --help` that change a running cluster",
             COMMANDS.join(", ")
         ));
     }
@@ -184,24 +187,26 @@ fn report(
     }
     let review = Review::of(&before, &after, None);
     let state = State::new(before, is_live);
-    let predicted =
-        Prediction::after_stops(stops, (&state.cib, &after), ops, effects, state.input(), &secrets);
+    let Facts { voters, readiness } = state.facts(location);
+    let (change, known) = ((&*state.cib, &after), (state.input(), voters));
+    let predicted = Prediction::new(stops, change, ops, effects, known, &secrets);
+    let dangers = review.obstacles().into_iter().chain(predicted.harms.iter().map(Harm::reason));
     let arrivals = plans::arrivals::check(
-        state.readiness(location),
+        std::sync::Arc::unwrap_or_clone(readiness),
         (&state.cib, &after),
-        &predicted.report.placement,
+        &predicted.forecast.placement,
     );
     let is_requested =
         |step: &&String| ["clear ", "restart ", "fence "].iter().any(|it| step.starts_with(it));
     let requests =
-        predicted.forecast.steps.iter().filter(is_requested).filter(|_| !effects.is_empty());
+        predicted.summary.steps.iter().filter(is_requested).filter(|_| !effects.is_empty());
     // The estimate is 0 if no earlier action shows how long one takes.
-    let away = predicted.forecast.away_s.iter().filter(|(_, seconds)| **seconds >= 0.05);
-    let is_restart = predicted.forecast.steps.iter().any(|step| step.starts_with("restart "));
+    let away = predicted.summary.away_s.iter().filter(|(_, seconds)| **seconds >= 0.05);
+    let is_restart = predicted.summary.steps.iter().any(|step| step.starts_with("restart "));
     let sections = [
         ("This would change (nothing was changed now)", changes),
         ("This would be done (nothing was done now)", requests.cloned().collect()),
-        ("Dangers", review.obstacles().iter().map(|text| secrets.redact(text)).collect()),
+        ("Dangers", dangers.map(|text| secrets.redact(&text)).collect()),
         ("Not achieved", texts(&predicted.unmet)),
         ("Warnings", [review.warnings(), texts(&predicted.warnings), texts(&arrivals)].concat()),
         ("Fencing", review.fencing()),
@@ -212,7 +217,7 @@ fn report(
     ];
     let sections = sections.iter().filter(|(_, lines)| !lines.is_empty());
     let text = sections.map(|(title, lines)| format!("{title}:\n  {}\n\n", lines.join("\n  ")));
-    let reaction = whatif::text(&predicted.report, false);
+    let reaction = whatif::text(&predicted.forecast, false);
     // The command does a restart itself, so the simulation has no action for it.
     let reaction = if is_restart {
         reaction.replace("The cluster has nothing to do.\n\n", "")

@@ -5,18 +5,20 @@ pub mod drain;
 pub mod export;
 pub mod jobs;
 pub mod maintain;
+mod outcome;
 pub mod relocate;
 mod secrets_file;
 pub mod service;
 mod turn;
 
+use std::collections::BTreeMap;
 use std::io::IsTerminal;
 
 use admin::source::{CibLocation, OpenMode};
 use base::CrmExit;
 use base::text::escape_line;
-use cli::{Command, Parsed};
-use plans::{ErrorKind, Plan};
+use cli::{Arg, Command, Parsed, flag};
+use plans::{ErrorKind, NotRunning, Outcome, Plan, Summary};
 use xml::Element;
 
 use crate::output::{Fail, print_error, print_escaped};
@@ -30,6 +32,20 @@ fn run(command: Command, args: &[String], work: impl FnOnce(&Parsed) -> Result<i
             fail.exit.code()
         })
     })
+}
+
+pub(crate) fn plan_option() -> Arg {
+    flag("plan", ' ', "show the plan, but change nothing")
+}
+
+/// The refusal of `--no-stop`.
+pub(crate) fn require_no_stop(stopped: &[String], way_out: &str) -> Result<(), Fail> {
+    match stopped.join(", ") {
+        all if all.is_empty() => Ok(()),
+        all => Err(failed(format!(
+            "nothing was changed, because the plan stops {all}. {way_out} without --no-stop"
+        ))),
+    }
 }
 
 fn failed(message: impl Into<String>) -> Fail {
@@ -93,17 +109,17 @@ fn seconds(parsed: &Parsed, option: &str, default: u32) -> Result<u32, Fail> {
 }
 
 /// Prints lines for people, unless the output is JSON.
-struct Console {
+pub(crate) struct Console {
     is_silent: bool,
     waits_for: String,
 }
 
 impl Console {
-    fn new(parsed: &Parsed) -> Console {
+    pub(crate) fn new(parsed: &Parsed) -> Console {
         Console { is_silent: parsed.has("json"), waits_for: String::new() }
     }
 
-    fn line(&self, text: &str) {
+    pub(crate) fn line(&self, text: &str) {
         if !self.is_silent {
             print_escaped(&format!("{}\n", escape_line(text)));
         }
@@ -128,19 +144,32 @@ impl Console {
 
     fn plan(&self, plan: &Plan) {
         self.section("Changes", plan.changes.clone());
-        self.section("The cluster will", plan.steps.clone());
-        let stopped = plan.not_running.iter().map(|it| format!("{}: {}", it.resource, it.why));
+        self.reaction(&plan.steps, &plan.not_running, &plan.in_the_end, &plan.away_s);
+        self.section("Warnings", plan.warnings.clone());
+    }
+
+    fn summary(&self, it: &Summary) {
+        self.reaction(&it.steps, &it.not_running, &it.in_the_end, &it.away_s);
+    }
+
+    fn reaction(
+        &self,
+        steps: &[String],
+        not_running: &[NotRunning],
+        in_the_end: &[Outcome],
+        away_s: &BTreeMap<String, f64>,
+    ) {
+        self.section("The cluster will", steps.to_vec());
+        let stopped = not_running.iter().map(|it| format!("{}: {}", it.resource, it.why));
         self.section("Will not run", stopped);
-        let interrupted = plan.in_the_end.iter().filter(|it| {
-            matches!(it.what.as_str(), "moves" | "restarts")
-                || plan.away_s.contains_key(&it.resource)
+        let interrupted = in_the_end.iter().filter(|it| {
+            matches!(it.what.as_str(), "moves" | "restarts") || away_s.contains_key(&it.resource)
         });
-        let downtime = interrupted.map(|it| match plan.away_s.get(&it.resource) {
+        let downtime = interrupted.map(|it| match away_s.get(&it.resource) {
             Some(seconds) => format!("{}: about {:.1} s", it.resource, seconds.max(0.1)),
             None => format!("{}: unknown", it.resource),
         });
         self.section("Expected downtime", downtime);
-        self.section("Warnings", plan.warnings.clone());
     }
 }
 

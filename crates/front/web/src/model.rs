@@ -8,7 +8,7 @@ mod change;
 pub use agent::{Agent, AgentAction, AgentParameter};
 pub use change::Change;
 pub use plans::{
-    ChangeNumber, Commit, FenceAction, Forecast, NotRunning, Op, Outcome, Plan, Section,
+    ChangeNumber, Commit, FenceAction, NotRunning, Op, Outcome, Plan, Section, Summary,
 };
 pub use status::incident::Incident;
 pub use status::model::*;

@@ -52,7 +52,7 @@ pub fn proposal(state: &AppState, caller: &Caller, id: &str) -> Option<Arc<Propo
 /// The current result of a plan's commit; `None` if it is not committed.
 pub fn result(state: &AppState, caller: &Caller, id: &str) -> Result<Option<Commit>> {
     Ok(match &*entry(state, caller, id)?.progress.borrow() {
-        Progress::Committed(commit) => Some(commit.clone()),
+        Progress::Committed(commit) => Some(Commit::clone(commit)),
         Progress::Open(..) | Progress::Committing => None,
     })
 }
@@ -97,7 +97,7 @@ pub async fn commit(
     drop(tokio::time::timeout(wait.min(WAIT_MAX), progress.wait_for(is_final)).await);
     let now = progress.borrow().clone();
     match now {
-        Progress::Committed(commit) => Ok(commit),
+        Progress::Committed(commit) => Ok(*commit),
         Progress::Open(_, Some(error)) => Err(error),
         _ => Err(Error::new(ErrorKind::Busy, "Another request is committing this plan.")),
     }

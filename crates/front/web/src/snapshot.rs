@@ -139,6 +139,7 @@ impl Snapshot {
                     if !nodes.contains(name) && *name != self.readings.node)
         });
         model.problems.iter_mut().for_each(|it| it.since = real[it.id.as_str()]);
+        model.status.silenced_hints.retain(|it| self.model.status.silenced_hints.contains(it));
         model.hints.retain(|it| real.contains_key(it.id.as_str()));
         model.status.level = model.problems.first().map(|worst| worst.level);
         model.status.headline = match model.problems.first() {

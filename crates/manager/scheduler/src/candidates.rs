@@ -101,8 +101,7 @@ fn candidate(cluster: &Cluster, rsc: RscIx, here: Option<NodeIx>) -> Candidate {
     };
     let is_allowed = |here| {
         let score = |it: RscIx| cluster.rscs[it].allowed.get(here).map(|at| at.score);
-        let lineage = std::iter::successors(Some(rsc), |it| cluster.rscs[*it].parent);
-        score(rsc).is_some() && lineage.filter_map(score).all(|it| it >= 0)
+        score(rsc).is_some() && cluster.lineage(rsc).filter_map(score).all(|it| it >= 0)
     };
     let params = cluster.params(rsc, here);
     Candidate {

@@ -75,6 +75,8 @@ pub struct Cluster {
     /// Histories by node name and resource id, built on first use.
     pub(crate) history_index: OnceCell<HashMap<EcoString, HistoriesOfNode>>,
     pub(crate) op_defaults: Option<Arc<Element>>,
+    /// The resources that belong to one node, each with its name. Built on first use.
+    pub(crate) own_nodes: OnceCell<BTreeMap<EcoString, EcoString>>,
 }
 
 impl Cluster {

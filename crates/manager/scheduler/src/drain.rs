@@ -17,7 +17,6 @@ use xml::Element;
 
 use crate::ids::NodeIx;
 use crate::model::{NodeKind, Role};
-use crate::not_running::exemption;
 use crate::options::NoQuorum;
 use crate::whatif::{SettleOptions, set_standby, settle};
 use crate::{Cluster, Input, status};
@@ -129,7 +128,7 @@ fn shortfall(state: &Cluster) -> Option<Need> {
         promoted_max: i32,
     }
     let mut services: BTreeMap<EcoString, Instances> = BTreeMap::new();
-    for rsc in state.primitives().filter(|it| exemption(state, *it).is_none()) {
+    for rsc in state.primitives().filter(|it| state.why_not_enabled(*it).is_none()) {
         let (r, clone) = (&state.rscs[rsc], state.instance_of(rsc));
         let is_active = !r.active.is_empty() && !r.start_pending;
         if !is_active && clone.is_some_and(|it| state.rscs[it].unique) {

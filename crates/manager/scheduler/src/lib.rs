@@ -12,8 +12,8 @@
 //! 8. `graph` builds the transition graph, and [`summary`] describes it.
 //!
 //! [`status_text`] displays a state, and [`simulate`] applies a transition to a CIB. [`trace`]
-//! records the reasons for decisions, which [`explain`] presents. [`whatif`] and [`survive`]
-//! simulate events and node failures. [`held`] finds what must wait for running actions.
+//! records the reasons for decisions, which [`explain`] presents. [`whatif`] simulates events, and
+//! [`services`] says what must keep running. [`held`] finds what must wait for running actions.
 //!
 //! The code follows `spec/scheduler*.md` exactly: action ids and the order of actions and inputs
 //! are part of the result.
@@ -30,15 +30,16 @@ pub mod fence_devices;
 pub mod held;
 pub mod ids;
 pub mod model;
+pub mod not_running;
 pub mod options;
 pub mod rules;
 pub mod score;
 pub mod scores;
 pub mod second_copy;
+pub mod services;
 pub mod simulate;
 pub mod status_text;
 pub mod stuck;
-pub mod survive;
 pub mod text;
 pub mod trace;
 pub mod unready;
@@ -60,7 +61,6 @@ mod graph;
 mod history;
 mod new_action;
 mod node_state;
-mod not_running;
 mod operation;
 mod orderings;
 mod placement;

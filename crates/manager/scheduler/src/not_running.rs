@@ -1,4 +1,4 @@
-//! Why a resource does not run at the end of a simulation, or need not.
+//! Why a resource does not run at the end of a simulation.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -9,44 +9,10 @@ use xml::Element;
 use crate::explain::{blocked_start, explain_resource, list, why_unassigned, why_unmanaged};
 use crate::ids::RscIx;
 use crate::options::NoQuorum;
-use crate::{Cluster, Input, Plan, PlanOptions, schedule};
+use crate::{Input, Plan, PlanOptions, schedule};
 
-/// Why a resource need not run after a failure.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Exempt {
-    /// It is disabled by `target-role`.
-    Disabled,
-    Unmanaged,
-    /// It is no longer configured.
-    Removed,
-    /// It does not run even without a failure.
-    NotRunning,
-}
-
-impl Exempt {
-    /// A human-readable reason.
-    pub fn text(self) -> &'static str {
-        match self {
-            Exempt::Disabled => "it is disabled (target-role)",
-            Exempt::Unmanaged => "the cluster does not manage it",
-            Exempt::Removed => "it is no longer configured",
-            Exempt::NotRunning => "it does not run even without a failure",
-        }
-    }
-
-    /// A stable, machine-readable name.
-    pub fn word(self) -> &'static str {
-        match self {
-            Exempt::Disabled => "disabled",
-            Exempt::Unmanaged => "unmanaged",
-            Exempt::Removed => "removed",
-            Exempt::NotRunning => "not-running",
-        }
-    }
-}
-
-/// Explains in one sentence each why these resources do not run. `units` are keys of a
-/// [`Placement`].
+/// Explains in one sentence each why these resources do not run. `units` are keys for
+/// [`Placement::of`](crate::whatif::Placement::of).
 pub fn reasons(
     cib: &Arc<Element>,
     input: Input,
@@ -60,27 +26,13 @@ pub fn reasons(
     let state = &plan.cluster;
     let mut found: BTreeMap<EcoString, String> = BTreeMap::new();
     for rsc in state.primitives() {
-        let unit = state.unit(rsc);
-        if units.contains(&unit) && !found.contains_key(&unit) {
-            let why = why_not_running(&plan, rsc);
-            found.insert(unit, why);
+        for unit in [state.unit(rsc)].into_iter().chain(state.service_of(rsc)) {
+            if units.contains(&unit) {
+                found.entry(unit).or_insert_with(|| why_not_running(&plan, rsc));
+            }
         }
     }
     found
-}
-
-/// Why the cluster need not run a resource.
-pub(crate) fn exemption(state: &Cluster, rsc: RscIx) -> Option<Exempt> {
-    let r = &state.rscs[rsc];
-    if r.removed {
-        Some(Exempt::Removed)
-    } else if state.is_disabled_above(rsc) {
-        Some(Exempt::Disabled)
-    } else if !r.managed {
-        Some(Exempt::Unmanaged)
-    } else {
-        None
-    }
 }
 
 /// Why a resource does not run (or, running, is not promoted), in a sentence.

@@ -1,6 +1,7 @@
 //! Modifies a CIB as a cluster would: injects events and simulates transitions.
 //! Source: `spec/scheduler-graph.md` §7 and §8.
 
+mod agent_attributes;
 mod execute;
 mod inject;
 mod step;
@@ -13,6 +14,7 @@ use ecow::{EcoString, eco_format};
 use hashbrown::HashMap;
 use xml::Element;
 
+pub(crate) use agent_attributes::set_agent_attributes;
 pub use execute::{Execution, execute};
 pub(crate) use execute::{History, execute_with_fencing};
 pub use inject::{Injections, inject};

@@ -15,7 +15,7 @@ use crate::text::{parse_bool, parse_interval, readable_interval, scan_int};
 use crate::{Cluster, score};
 
 /// Boolean meta attributes, and how an invalid value is treated.
-const BOOLEANS: [(&str, &str); 12] = [
+const BOOLEANS: [(&str, &str); 13] = [
     ("is-managed", "false"),
     ("maintenance", "false"),
     ("critical", "true"),
@@ -28,6 +28,7 @@ const BOOLEANS: [(&str, &str); 12] = [
     ("promotable", "false"),
     ("ordered", "true in a group and false in a clone"),
     ("collocated", "true"),
+    (crate::services::EXPENDABLE, "false"),
 ];
 
 /// Meta attributes that are scores, and their defaults.

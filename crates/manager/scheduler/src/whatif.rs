@@ -1,7 +1,8 @@
 //! Applies hypothetical events to a CIB, then simulates transitions until the cluster is stable.
 //!
 //! XML trees are copy-on-write, so trying many scenarios from one state costs little more than
-//! planning them. [`survive`](crate::survive) does this for node failures.
+//! planning them. The scheduler knows neither votes nor what a fence device can do, so commands
+//! use this through `status::forecast`.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,9 +11,10 @@ use ecow::EcoString;
 use xml::Element;
 
 use crate::ids::RscIx;
-use crate::model::{Role, Variant};
-use crate::not_running::exemption;
-use crate::simulate::{History, Injections, OpSpec, Step, execute_with_fencing, inject};
+use crate::model::{Node, NodeKind, Role, Variant};
+use crate::simulate::{
+    History, Injections, OpSpec, Step, execute_with_fencing, inject, set_agent_attributes,
+};
 use crate::status_text::Line;
 use crate::{Cluster, ClusterState, Input, Plan, PlanOptions, schedule, status};
 
@@ -32,6 +34,11 @@ pub struct Events {
     pub online: Vec<String>,
     /// Resources that fail, on the node given or where they run.
     pub resource_fail: Vec<(String, Option<String>)>,
+    /// Nodes that stop the cluster after it has reacted to the other events. Only their votes count.
+    pub leaving: Vec<String>,
+    pub witness_fails: bool,
+    /// Operations that fail when they are executed.
+    pub op_fail: Vec<OpSpec>,
     /// Overrides whether the partition has quorum.
     pub quorum: Option<bool>,
     pub ticket_grant: Vec<String>,
@@ -62,9 +69,10 @@ pub enum EventError {
 pub type Locations = Vec<(EcoString, Role)>;
 
 /// The locations of all primitives, by *unit*: the id of a primitive without an instance number.
-/// All instances of a cloned primitive thus share one entry.
+/// All instances of a cloned primitive thus share one entry. The second map has the bundles without
+/// a primitive, whose containers are units of their own.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Placement(pub BTreeMap<EcoString, Locations>);
+pub struct Placement(pub BTreeMap<EcoString, Locations>, pub(crate) BTreeMap<EcoString, Locations>);
 
 /// A difference between two placements.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -131,14 +139,14 @@ pub struct SettleOptions<'a> {
 
 /// Plans and simulates transitions until nothing is left to do.
 pub fn settle(cib: &Arc<Element>, settings: SettleOptions<'_>) -> Settled {
-    settle_with_fencing(cib, settings, &[])
+    settle_with_fencing(cib, settings, &|_| None)
 }
 
-/// Like [`settle`], but the fencing of these nodes fails.
+/// Like [`settle`], but the fencing of a node fails if `unfenceable` returns a reason.
 pub fn settle_with_fencing(
     cib: &Arc<Element>,
     settings: SettleOptions<'_>,
-    unfenceable: &[Unfenceable],
+    unfenceable: &dyn Fn(&str) -> Option<Unfenceable>,
 ) -> Settled {
     let mut cib = cib.clone();
     let mut settled = Settled {
@@ -159,10 +167,11 @@ pub fn settle_with_fencing(
     for _ in 0..ROUNDS_MAX {
         let plan = schedule(&cib, options);
         let can_fence = &mut |node: &str| {
-            let found = unfenceable.iter().find(|it| it.node == node);
-            let new = found.filter(|it| !settled.not_fenced.contains(it));
-            settled.not_fenced.extend(new.cloned());
-            found.is_none()
+            let Some(found) = unfenceable(node) else { return true };
+            if !settled.not_fenced.contains(&found) {
+                settled.not_fenced.push(found);
+            }
+            false
         };
         let done = execute_with_fencing(
             &mut cib,
@@ -181,7 +190,9 @@ pub fn settle_with_fencing(
         }
         settled.record_steps(&done.steps);
         let visible = !plan.summary.is_empty();
-        let wanted = settings.stop_when_placed.then(|| planned_placement(&plan)).flatten();
+        let is_last = !set_agent_attributes(&mut cib, plan.cluster(), &done.steps);
+        let wanted =
+            (settings.stop_when_placed && is_last).then(|| planned_placement(&plan)).flatten();
         settled.transitions.push(plan.summary);
         if done.invalid {
             before = Some((Placement::default(), status(&cib, settings.input)));
@@ -189,7 +200,7 @@ pub fn settle_with_fencing(
         }
         let after = status(&cib, settings.input);
         let placement = after.placement();
-        let fulfilled = wanted.is_some_and(|wanted| wanted == placement);
+        let fulfilled = wanted.is_some_and(|wanted| wanted.0 == placement.0);
         // Stop after a transition that has an empty summary and leaves the placement unchanged.
         // Actions whose results the simulation does not record would be repeated indefinitely.
         let is_unchanged = !visible && before.as_ref().is_some_and(|(was, _)| *was == placement);
@@ -265,67 +276,30 @@ impl Settled {
     }
 }
 
-impl Cluster {
-    /// The key of a primitive in a [`Placement`]. All instances of a cloned primitive share one.
-    pub(crate) fn unit(&self, rsc: RscIx) -> EcoString {
-        let cloned = self.instance_of(rsc).is_some();
-        let r = &self.rscs[rsc];
-        match r.xml.id() {
-            Some(id) if cloned => id.into(),
-            _ => r.id.clone(),
-        }
-    }
-
-    /// Whether a resource in a [`Placement`] should run: it is configured, managed and not
-    /// disabled.
-    pub fn should_run(&self, unit: &str) -> bool {
-        self.primitives().any(|rsc| self.unit(rsc) == unit && exemption(self, rsc).is_none())
-    }
-
-    /// The clone that a primitive belongs to.
-    pub(crate) fn instance_of(&self, rsc: RscIx) -> Option<RscIx> {
-        let mut at = self.rscs[rsc].parent;
-        while let Some(parent) = at {
-            if self.rscs[parent].variant == Variant::Clone {
-                return Some(parent);
-            }
-            at = self.rscs[parent].parent;
-        }
-        None
-    }
-
-    /// The current placement. Offline and unclean nodes are left out, because their state is
-    /// unknown.
-    pub fn placement(&self) -> Placement {
-        let mut placement = Placement::default();
-        for rsc in self.primitives() {
-            let r = &self.rscs[rsc];
-            let places = placement.0.entry(self.unit(rsc)).or_default();
-            for node in &r.active {
-                let n = &self.nodes[*node];
-                if n.online && !n.unclean {
-                    places.push((n.name.clone(), normalize_role(r.orig_role)));
-                }
-            }
-        }
-        placement.sorted()
-    }
-}
-
 /// Treats `Unpromoted` and `Unknown` as `Started`, for comparing placements.
-fn normalize_role(role: Role) -> Role {
+pub(crate) fn normalize_role(role: Role) -> Role {
     if role == Role::Unpromoted || role == Role::Unknown { Role::Started } else { role }
 }
 
 impl Placement {
-    fn sorted(mut self) -> Placement {
-        self.0.values_mut().for_each(|places| places.sort());
+    pub(crate) fn sorted(mut self) -> Placement {
+        self.0.values_mut().chain(self.1.values_mut()).for_each(|places| places.sort());
         self
     }
 
-    /// Where a resource runs.
+    /// Where a unit runs, or a bundle without a primitive.
     pub fn of(&self, unit: &str) -> &[(EcoString, Role)] {
-        self.0.get(unit).map_or(&[], Vec::as_slice)
+        self.0.get(unit).or_else(|| self.1.get(unit)).map_or(&[], Vec::as_slice)
+    }
+
+    pub fn is_promoted(&self, unit: &str) -> bool {
+        self.of(unit).iter().any(|(_, role)| *role == Role::Promoted)
+    }
+
+    /// Removes everything that runs on the node.
+    pub fn clear_node(&mut self, node: &str) {
+        let all = self.0.values_mut().chain(self.1.values_mut());
+        all.for_each(|places| places.retain(|(at, _)| at != node));
     }
 
     /// The differences from this placement to `after`.
@@ -384,7 +358,7 @@ pub fn apply(
     let mut op_inject = Vec::new();
     for (word, node) in &events.resource_fail {
         let node = node.as_ref().map(name_of).transpose()?;
-        op_inject.push(state.failure_of(word, node)?);
+        op_inject.push(failure_of(state, word, node)?);
     }
     // A remote node fails through its connection, a guest node through its machine or container.
     let asked = op_inject.len();
@@ -392,7 +366,11 @@ pub fn apply(
     for node in events.node_fail.iter().filter_map(|word| state.find_node(Some(word), Some(word))) {
         let (name, launcher) = (&state.nodes[node].name, state.guest_launcher(node));
         if state.is_remote_kind(node) && state.nodes[node].online {
-            op_inject.push(state.failure_of(launcher.map_or(name, |it| &state.rscs[it].id), None)?);
+            op_inject.push(failure_of(
+                state,
+                launcher.map_or(name, |it| &state.rscs[it].id),
+                None,
+            )?);
             unreachable.extend(launcher.is_none().then_some(name));
         }
     }
@@ -429,10 +407,23 @@ pub fn apply(
         set_standby(cib, state, &name_of(word)?, "off");
     }
     let steps = inject(cib, &injections, state, now);
+    replace_absent_dc(cib, state, &[injections.node_fail, injections.node_down].concat());
     let is_asked = |step: &&Step| !matches!(step, Step::Spec(text) if implied.contains(text));
     descriptions.extend(steps.iter().filter(is_asked).filter_map(event_text));
     unreachable.into_iter().for_each(|name| disable(cib, name));
     Ok(descriptions)
+}
+
+/// If the DC is among the `absent` nodes, makes the first remaining node the DC.
+fn replace_absent_dc(cib: &mut Arc<Element>, state: &Cluster, absent: &[EcoString]) {
+    let is_dc_absent = state.dc.is_some_and(|dc| absent.contains(&state.nodes[dc].name));
+    let mut nodes = state.node_order.iter().map(|it| &state.nodes[*it]);
+    let remains = |it: &&Node| {
+        it.kind == NodeKind::Cluster && it.online && !it.unclean && !absent.contains(&it.name)
+    };
+    if let Some(next) = nodes.find(remains).filter(|_| is_dc_absent) {
+        Arc::make_mut(cib).set("dc-uuid", next.id.clone());
+    }
 }
 
 /// Keeps the connection to a failed remote node from starting again.
@@ -504,59 +495,61 @@ pub(crate) fn set_standby(cib: &mut Arc<Element>, state: &Cluster, name: &str, v
     set.push(pair);
 }
 
-impl Cluster {
-    /// Builds the [`OpSpec`] text for a monitor that finds the resource stopped.
-    fn failure_of(&self, word: &str, node: Option<EcoString>) -> Result<EcoString, EventError> {
-        let rsc = self
-            .find_resource(word)
-            .or_else(|| self.constraint_rsc(word))
-            .or_else(|| self.rscs.ids().find(|rsc| self.rscs[*rsc].xml.id() == Some(word)))
-            .ok_or_else(|| EventError::NoResource(word.to_owned()))?;
-        let on_node = |rsc: RscIx| match &node {
-            Some(name) => self.rscs[rsc].active.iter().any(|n| self.nodes[*n].name == *name),
-            None => !self.rscs[rsc].active.is_empty(),
-        };
-        // For a clone, use the instance that runs on the node.
-        let instances: Vec<RscIx> = self
-            .primitives()
-            .filter(|instance| {
-                *instance == rsc || self.rscs[*instance].xml.id() == self.rscs[rsc].xml.id()
-            })
-            .collect();
-        let rsc = match self.rscs[rsc].variant {
-            Variant::Primitive if on_node(rsc) => rsc,
-            Variant::Primitive => {
-                instances.into_iter().find(|instance| on_node(*instance)).unwrap_or(rsc)
-            }
-            Variant::Clone => {
-                let leaves = self.leaves(rsc);
-                let same = leaves.windows(2).all(|pair| self.unit(pair[0]) == self.unit(pair[1]));
-                let found = leaves.into_iter().find(|leaf| on_node(*leaf));
-                found.filter(|_| same).ok_or_else(|| EventError::Collective(word.to_owned()))?
-            }
-            _ => return Err(EventError::Collective(word.to_owned())),
-        };
-        let place = match (&node, self.current_node(rsc)) {
-            (Some(name), _) => name.clone(),
-            (None, Some(current)) => self.nodes[current].name.clone(),
-            (None, None) => return Err(EventError::NotRunning(word.to_owned())),
-        };
-        let role = self.rscs[rsc].orig_role;
-        let interval = self
-            .ops(rsc)
-            .iter()
-            .filter(|op| op.get("name") == Some("monitor"))
-            .filter(|op| match op.get("role").and_then(Role::parse) {
-                Some(wanted) => normalize_role(wanted) == normalize_role(role),
-                None => role != Role::Promoted,
-            })
-            .map(|op| crate::text::parse_interval(op.get("interval")))
-            .find(|interval| *interval > 0)
-            .unwrap_or(UNCONFIGURED_MONITOR_MS);
-        let name = self.history_name(rsc);
-        let name = if self.rscs[rsc].unique { name } else { crate::text::base_id(name) };
-        Ok(ecow::eco_format!("{name}_monitor_{interval}@{place}={NOT_RUNNING}"))
-    }
+/// Builds the [`OpSpec`] text for a monitor that finds the resource stopped.
+fn failure_of(
+    state: &Cluster,
+    word: &str,
+    node: Option<EcoString>,
+) -> Result<EcoString, EventError> {
+    let rsc = state
+        .find_resource(word)
+        .or_else(|| state.constraint_rsc(word))
+        .or_else(|| state.rscs.ids().find(|rsc| state.rscs[*rsc].xml.id() == Some(word)))
+        .ok_or_else(|| EventError::NoResource(word.to_owned()))?;
+    let on_node = |rsc: RscIx| match &node {
+        Some(name) => state.rscs[rsc].active.iter().any(|n| state.nodes[*n].name == *name),
+        None => !state.rscs[rsc].active.is_empty(),
+    };
+    // For a clone, use the instance that runs on the node.
+    let instances: Vec<RscIx> = state
+        .primitives()
+        .filter(|instance| {
+            *instance == rsc || state.rscs[*instance].xml.id() == state.rscs[rsc].xml.id()
+        })
+        .collect();
+    let rsc = match state.rscs[rsc].variant {
+        Variant::Primitive if on_node(rsc) => rsc,
+        Variant::Primitive => {
+            instances.into_iter().find(|instance| on_node(*instance)).unwrap_or(rsc)
+        }
+        Variant::Clone => {
+            let leaves = state.leaves(rsc);
+            let same = leaves.windows(2).all(|pair| state.unit(pair[0]) == state.unit(pair[1]));
+            let found = leaves.into_iter().find(|leaf| on_node(*leaf));
+            found.filter(|_| same).ok_or_else(|| EventError::Collective(word.to_owned()))?
+        }
+        _ => return Err(EventError::Collective(word.to_owned())),
+    };
+    let place = match (&node, state.current_node(rsc)) {
+        (Some(name), _) => name.clone(),
+        (None, Some(current)) => state.nodes[current].name.clone(),
+        (None, None) => return Err(EventError::NotRunning(word.to_owned())),
+    };
+    let role = state.rscs[rsc].orig_role;
+    let interval = state
+        .ops(rsc)
+        .iter()
+        .filter(|op| op.get("name") == Some("monitor"))
+        .filter(|op| match op.get("role").and_then(Role::parse) {
+            Some(wanted) => normalize_role(wanted) == normalize_role(role),
+            None => role != Role::Promoted,
+        })
+        .map(|op| crate::text::parse_interval(op.get("interval")))
+        .find(|interval| *interval > 0)
+        .unwrap_or(UNCONFIGURED_MONITOR_MS);
+    let name = state.history_name(rsc);
+    let name = if state.rscs[rsc].unique { name } else { crate::text::base_id(name) };
+    Ok(ecow::eco_format!("{name}_monitor_{interval}@{place}={NOT_RUNNING}"))
 }
 
 /// The monitor interval to assume if the resource has no monitor.

@@ -2,6 +2,7 @@
 
 pub mod absence;
 mod corosync;
+mod quorum_options;
 
 use std::os::fd::BorrowedFd;
 use std::sync::Arc;

@@ -7,6 +7,7 @@ use cib::ResultCode;
 use events::Filter;
 use pacemaker_client::client::Client;
 use scheduler::model::NodeKind;
+use status::forecast::{Facts, Voters};
 use status::problems::{Kind, Level, Observed, Problem, Votes, problems};
 use status::readings::{Readings, Survival};
 use status::{View, incident};
@@ -57,8 +58,11 @@ pub fn with_node_losses(view: &View) -> Vec<Problem> {
     if found.iter().any(|it| is_recovering(it) || it.kind == Kind::NoQuorum) {
         return found;
     }
-    let survival =
-        Survival::simulate(&view.cib, readings.quorum_after_a_loss(), &view.readiness, || false);
+    let survival = Survival::simulate(
+        &view.cib,
+        Facts { readiness: view.readiness.clone(), ..readings.facts() },
+        || false,
+    );
     readings.observed.not_survived = survival.unwrap_or_default().not_survived;
     list(view, &readings.observed)
 }
@@ -78,6 +82,7 @@ fn observe(view: &View) -> Readings {
         };
         let report = Corosync::connect().and_then(|mut it| it.report(name));
         Report::store(report.as_ref().ok(), &mut observed);
+        observed.node = report.as_ref().ok().and_then(|it| it.node.clone());
         engine = report.ok().map(|it| it.engine);
         check_daemons(&mut observed);
         observed.ran_twice = ran_twice();
@@ -132,10 +137,12 @@ pub fn votes() -> Option<Votes> {
     Corosync::connect().ok()?.votes().ok()
 }
 
-/// The votes of a member of this node's partition.
-pub fn votes_of(node_id: u32) -> Option<u32> {
+/// Who votes in this node's partition, if the engine responds.
+pub fn voters() -> Option<Voters> {
     let report = Corosync::connect().ok()?.report(|_| None).ok()?;
-    Some(report.engine.members.iter().find(|it| it.id == node_id)?.votes)
+    let mut observed = Observed { node: report.node.clone(), ..Observed::default() };
+    Report::store(Some(&report), &mut observed);
+    Readings { observed, engine: Some(report.engine), ..Readings::default() }.voters()
 }
 
 /// See [`Observed::daemons_outdated`]. The other daemons restart together with these two.

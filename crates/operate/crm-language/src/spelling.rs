@@ -12,6 +12,7 @@ use crate::grammar::DefaultsKind;
 /// Names in common use that are not in the settings tables.
 const EXTRA_NAMES: &[&str] = &[
     status::last_test::ATTRIBUTE,
+    scheduler::services::EXPENDABLE,
     "container",
     "last-lrm-refresh",
     "master-max",

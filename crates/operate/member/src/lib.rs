@@ -1,7 +1,7 @@
 //! The node service, `quorate-member`: the one way to ask or change all nodes.
 //!
-//! A command asks a [`Question`] through [`Cluster`], or submits a [`job`] with [`run`] and then
-//! only watches. [`service`] is the state machine on each node, and [`daemon`] performs its I/O,
+//! A command asks a [`Question`] through [`Cluster`], or submits a [`job`] with [`run_until`] and
+//! then only watches. [`service`] is the state machine on each node, and [`daemon`] performs its I/O,
 //! with a [`Host`] for what needs systemd, sbd or Pacemaker. [`voter`] decides for the witness's
 //! client. `earlier` has the protocol of releases up to 0.3.0.
 
@@ -35,4 +35,4 @@ pub use install::check_files;
 pub use job::Progress;
 pub use question::{Answer, Question};
 pub use rehearsal::{Rehearsed, rehearse};
-pub use watch::{cancel, run, run_until, wait_for_other_job};
+pub use watch::{cancel, run_until, wait_for_other_job};

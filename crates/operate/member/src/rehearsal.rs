@@ -27,8 +27,8 @@ pub struct Rehearsed {
     pub notes: Vec<String>,
 }
 
-/// Like [`run`](crate::run) up to the first step that changes something. `plan` returns the jobs
-/// that a command would run one after another.
+/// Like [`run_until`](crate::run_until) up to the first step that changes something. `plan` returns
+/// the jobs that a command would run one after another.
 ///
 /// # Errors
 /// The command would fail for the same reason.

@@ -29,15 +29,7 @@ const CANCEL_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Waits for the current job, submits the one that `plan` returns, and follows it to its end. If
 /// another command submits its job first, `plan` is called again after that one.
-pub fn run(
-    host: &dyn Host,
-    progress: &dyn Fn(Progress<'_>),
-    plan: &mut dyn FnMut(&mut Cluster) -> Result<Job, Error>,
-) -> Result<(), Error> {
-    run_until(host, progress, plan, &|_| false).map(drop)
-}
-
-/// As [`run`], but also returns when `is_enough` holds for the job's step.
+/// Also returns when `is_enough` holds for the job's step.
 pub fn run_until(
     host: &dyn Host,
     progress: &dyn Fn(Progress<'_>),

@@ -8,16 +8,11 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 use status::jobs::Job;
-use status::model::Time;
+use status::model::{Model, Time};
 use status::turn::Turn;
-
-use crate::Seen;
-use crate::deletion::Deletion;
-use crate::failover_test::FailoverTest;
-use crate::relocation::Relocation;
-use crate::trial::Trial;
-use crate::unit_tasks::UnitTasks;
+use xml::Element;
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 struct Sighting {
@@ -35,45 +30,56 @@ pub struct Ages {
     now_ms: u64,
 }
 
-/// The id and the stored time of everything that a job measures from.
-fn stages(seen: &Seen) -> Vec<(u64, Time)> {
-    fn read<J: Job>(seen: &Seen) -> Option<J> {
-        J::of(&seen.cib).ok()?
+fn times_in(value: &Value) -> Vec<Time> {
+    match value {
+        Value::String(text) => Vec::from_iter(text.parse().ok()),
+        Value::Array(all) => all.iter().flat_map(times_in).collect(),
+        Value::Object(all) => all.values().flat_map(times_in).collect(),
+        _ => Vec::new(),
     }
+}
+
+/// The id and the stored time of everything that a job can measure from.
+fn stages(cib: &Element, model: &Model) -> Vec<(u64, Time)> {
     let mut all = Vec::new();
-    let mut add = |stage: &dyn std::fmt::Debug, times: &[Option<Time>]| {
+    let mut add = |stage: &str, times: Vec<Time>| {
         let mut hasher = DefaultHasher::new();
-        format!("{stage:?}").hash(&mut hasher);
-        all.extend(times.iter().flatten().map(|it| (hasher.finish(), *it)));
+        stage.hash(&mut hasher);
+        all.extend(times.into_iter().map(|it| (hasher.finish(), it)));
     };
-    if let Some(it) = read::<Trial>(seen) {
-        add(&it, &it.times());
-        let failures = seen.model.resources.iter().flat_map(|it| &it.failures);
-        failures.for_each(|it| add(&(&it.resource, &it.node), &[it.at]));
+    // A digest of the state would let a reader of the file test guesses of its passwords.
+    for (_, summary, state) in status::jobs::states(cib).filter(|it| it.0 != Turn::NAME) {
+        add(summary, times_in(&serde_json::from_str(state).unwrap_or_default()));
     }
-    if let Some(it) = read::<Turn>(seen) {
-        add(&(&it.node, &it.stage), &[Some(it.stage_since)]);
-        add(&it.node, &[it.reconnected]);
+    // A turn is also stored again within a stage.
+    if let Ok(Some(it)) = Turn::of(cib) {
+        add(&format!("{} {:?}", it.node, it.stage), vec![it.stage_since]);
+        add(&it.node, Vec::from_iter(it.reconnected));
     }
-    read::<Deletion>(seen).inspect(|it| add(it, &[Some(it.since())]));
-    read::<Relocation>(seen).inspect(|it| add(it, &[Some(it.since())]));
-    read::<FailoverTest>(seen).inspect(|it| add(it, &[Some(it.since)]));
-    read::<UnitTasks>(seen).inspect(|it| add(&UnitTasks::NAME, &[it.since()]));
+    let failures = model.resources.iter().flat_map(|it| &it.failures);
+    for it in failures.filter(|_| status::jobs::has_any(cib)) {
+        add(&format!("{} {}", it.resource, it.node), Vec::from_iter(it.at));
+    }
     all
 }
 
 impl Ages {
-    /// Notes the stages in `seen`, and makes it measure from them. Returns whether they have changed.
-    pub fn observe(&mut self, now: base::Time, seen: &mut Seen) -> bool {
+    /// Returns whether the stages have changed.
+    pub(crate) fn observe(&mut self, now: base::Time, cib: &Element, model: &Model) -> bool {
         self.now_ms = now.as_millis();
         let sighting = |(id, stored)| {
             let known = self.sightings.iter().find(|it| (it.id, it.stored) == (id, stored));
             Sighting { id, stored, at_ms: known.map_or(self.now_ms, |it| it.at_ms) }
         };
-        let sightings = Vec::from_iter(stages(seen).into_iter().map(sighting));
-        let has_changed = std::mem::replace(&mut self.sightings, sightings) != self.sightings;
-        seen.ages = self.clone();
-        has_changed
+        let sightings = Vec::from_iter(stages(cib, model).into_iter().map(sighting));
+        std::mem::replace(&mut self.sightings, sightings) != self.sightings
+    }
+
+    /// `None` for a time that was not observed: one of this process, or one in a file.
+    pub(crate) fn of(&self, stored: Time) -> Option<Duration> {
+        let last =
+            self.sightings.iter().filter(|it| it.stored == stored).map(|it| it.at_ms).max()?;
+        Some(Duration::from_millis(self.now_ms.saturating_sub(last)))
     }
 
     /// What this node's [`serve`](crate::takeover::serve) has seen. Without it, a command would
@@ -94,39 +100,26 @@ fn path() -> PathBuf {
     base::paths::CRM_RUN.path().join("job-stages")
 }
 
-impl Seen {
-    /// For how long the stage with this stored time has lasted. The wall clock measures a time that
-    /// was not [observed](Ages::observe): one of this process, or one in a file.
-    pub(crate) fn age(&self, stored: Time) -> Duration {
-        let by_wall_clock = u64::try_from(self.now.s().saturating_sub(stored.s())).unwrap_or(0);
-        self.observed_age(stored).unwrap_or(Duration::from_secs(by_wall_clock))
-    }
-
-    fn observed_age(&self, stored: Time) -> Option<Duration> {
-        let Ages { sightings, now_ms } = &self.ages;
-        let last = sightings.iter().filter(|it| it.stored == stored).map(|it| it.at_ms).max()?;
-        Some(Duration::from_millis(now_ms.saturating_sub(last)))
-    }
-
-    pub(crate) fn has_lasted(&self, stored: Time, seconds: u32) -> bool {
-        self.age(stored) >= Duration::from_secs(seconds.into())
-    }
-
-    /// [`Turn::is_stuck`], independent of the wall clocks.
-    pub fn is_stuck(&self, turn: &Turn) -> bool {
-        match self.observed_age(turn.stage_since) {
-            Some(age) => turn.is_stuck_after(age.as_secs()),
-            None => turn.is_stuck(self.now),
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use status::turn::Stage;
 
     use super::*;
     use crate::fixture::{empty, seen};
+
+    #[test]
+    fn a_deadline_counts_from_when_it_is_first_seen() {
+        let job = r#"{"constraints":[],"deadline":"2001-01-01T00:00:00.000Z"}"#;
+        let job: crate::relocation::Relocation = serde_json::from_str(job).unwrap();
+        let (mut cib, mut ages) = (empty(), Ages::default());
+        job.store(&mut cib);
+        let waits = [0, 3599, 3600].map(|second| {
+            let mut seen = seen(&cib);
+            seen.observe_ages(&mut ages, base::Time::from_millis(second * 1000));
+            matches!(job.next(&seen), crate::jobs::Step::Wait(_))
+        });
+        assert_eq!(waits, [true, true, false]);
+    }
 
     #[test]
     fn a_stage_begins_when_it_is_first_seen() {
@@ -136,7 +129,7 @@ mod tests {
             let mut cib = empty();
             turn.store(&mut cib);
             let mut seen = seen(&cib);
-            ages.observe(base::Time::from_millis(second * 1000), &mut seen);
+            seen.observe_ages(&mut ages, base::Time::from_millis(second * 1000));
             seen.is_stuck(&turn)
         };
         assert_eq!([100, 160, 161].map(|it| is_stuck(Stage::Draining, it)), [false, false, true]);

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use admin::review::Force;
 use status::jobs::Job;
-use status::model::{Time, build};
+use status::model::build;
 use status::secrets::Secrets;
 use xml::Element;
 
@@ -84,7 +84,7 @@ pub fn stop_first(
     force: Force,
 ) -> Result<Written> {
     require_permission(host, (real, wanted))?;
-    let seen = Seen::new(real.clone(), host.votes(), &host.secrets(&[real]));
+    let seen = Seen::new(real.clone(), host.voters(), &host.secrets(&[real]));
     let timeout_s = Limits::default().timeout_s;
     let (deletion, marked) = Deletion::begin(&seen, (stops, wanted), force, timeout_s);
     let mut with_job = marked.clone();
@@ -118,7 +118,7 @@ fn on_trial(
             Error::new(ErrorKind::Denied, detail).with_help("Commit the change without it.")
         );
     }
-    let seen = Seen::new(real.clone(), host.votes(), &host.secrets(&[real]));
+    let seen = Seen::new(real.clone(), host.voters(), &host.secrets(&[real]));
     let Adoption { added, tasks, .. } = proposal.adoption.clone().unwrap_or_default();
     let (trial, owner) = (Trial::begin(&seen, merged, limits)?, host.owner());
     let mut cib = trial.first_write(&seen, (merged, &added), proposal.force, &owner)?;
@@ -138,13 +138,15 @@ fn is_outdated(
     // If the change removes all of the caller's read access, no visible result is left to compare.
     let Ok(after) = host.readable(merged) else { return false };
     let plan = &proposal.plan;
-    let input = build::input(before, Time::now().s());
-    let Prediction { forecast: now, report, .. } =
-        Prediction::after_stops(stops, (before, &after), &[], &proposal.effects, input, secrets);
+    let input = build::input(before, host.now().s());
+    let (change, known) = ((before, &after), (input, host.voters()));
+    let Prediction { summary: now, forecast, harms, .. } =
+        Prediction::new(stops, change, &proposal.ops, &proposal.effects, known, secrets);
     let was_expected =
         |it: &NotRunning| plan.not_running.iter().any(|old| old.resource == it.resource);
-    let ends_elsewhere = |id: &str| report.placement.of(id) != proposal.placement.of(id);
-    !now.steps.iter().all(|step| plan.steps.contains(step))
+    let ends_elsewhere = |id: &str| forecast.placement.of(id) != proposal.placement.of(id);
+    !harms.is_empty() && proposal.force == Force::No
+        || !now.steps.iter().all(|step| plan.steps.contains(step))
         || !now.not_running.iter().all(was_expected)
         || plan.in_the_end.iter().any(|outcome| ends_elsewhere(&outcome.resource))
 }

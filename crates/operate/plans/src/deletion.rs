@@ -46,10 +46,6 @@ impl Deletion {
         (Deletion(Deferred::new(stops, (&seen.cib, wanted), force)), marked)
     }
 
-    pub(crate) fn since(&self) -> Time {
-        self.0.stops.since
-    }
-
     pub fn next(&self, seen: &Seen) -> Step {
         self.step(seen, self.0.next(seen))
     }

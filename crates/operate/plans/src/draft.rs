@@ -14,7 +14,8 @@ use admin::source::Source;
 use admin::{nodes, restart};
 use crm_language::embedded::{Format, Scope};
 use crm_language::session::Session;
-use status::model::{ResourceRole, Time};
+use status::View;
+use status::model::ResourceRole;
 use status::turn::Holder;
 use xml::Element;
 
@@ -127,7 +128,7 @@ impl Draft<'_> {
             let known = nodes.iter().map(|node| node.name.as_str());
             return Err(Error::unknown("node", name, known).at(format!("{at}/{member}")));
         }
-        if until.is_some_and(|it| !(1..=LIFETIME_MAX_S).contains(&(it.s() - Time::now().s()))) {
+        if until.is_some_and(|it| !(1..=LIFETIME_MAX_S).contains(&(it.s() - self.host.now().s()))) {
             let detail = "`until` must be in the future, and at most ten years from now.";
             return Err(Error::invalid(format!("{at}/until"), detail));
         }
@@ -177,6 +178,10 @@ impl Draft<'_> {
             Op::Relocate { resource, to } => {
                 let seen = self.seen()?;
                 let is_promotable = seen.model.resource(resource).is_some_and(|it| it.promotable);
+                if let Some(node) = to.as_ref().filter(|_| is_promotable && self.force == Force::No)
+                {
+                    crate::relocation::require_promotion_score(&seen, resource, node)?;
+                }
                 let role = is_promotable.then_some(ResourceRole::Promoted);
                 let goal =
                     Op::Move { resource: resource.clone(), to: to.clone(), role, until: None };
@@ -266,7 +271,8 @@ impl Draft<'_> {
                 Error::new(ErrorKind::Denied, detail).with_help("Use standby or move instead.")
             );
         }
-        Ok(Seen::new(self.cib.clone(), self.host.votes(), self.secrets))
+        let node = base::paths::host_name();
+        Ok(Seen::at(&node, self.host.now(), self.cib.clone(), self.host.voters(), self.secrets))
     }
 
     fn service(&mut self, name: &str, parts: Parts) -> Result<()> {
@@ -312,26 +318,23 @@ impl Draft<'_> {
             let waited = admin::wait_idle::wait(&location, TOOL, IDLE_WAIT);
             seen.idle_for = waited.is_ok().then_some(Duration::ZERO);
         }
-        let id = seen.model.node(node).and_then(|it| it.id).filter(|_| self.host.votes().is_some());
-        let votes = id.and_then(admin::problems::votes_of).unwrap_or(1);
         let request = turns::Request {
             node: node.to_owned(),
             holder: Holder::Hand,
             owner: self.host.owner(),
             timeout_s: turns::DEFAULT_TIMEOUT_S,
-            votes,
             is_forced: self.force != Force::No,
         };
         self.cib = turns::take(&seen, &request)?;
         self.warnings.extend(turns::warnings(&seen, node));
-        match turns::obstacle(&seen, node, votes) {
+        match turns::obstacle(&seen, node) {
             Some(why) if self.force == Force::No => {
                 let mut error = refused(format!("Cannot drain {node}. {why}"))
                     .with_help("Solve that first. An administrator can also force the drain.");
                 error.more.needs_force = true;
                 return Err(error);
             }
-            why => self.warnings.extend(why),
+            found => self.warnings.extend(found.map(|it| it.reason)),
         }
         Ok(())
     }
@@ -348,6 +351,14 @@ impl Draft<'_> {
         self.cib.clone().with("validate-with", "none")
     }
 
+    /// Without its schema, the scheduler would not convert old syntax, such as `<master>`.
+    fn cluster(&self) -> Result<Cluster> {
+        let mut cluster = Cluster::of_document(self.unvalidated().into(), TOOL).map_err(refused)?;
+        let converted = Element::clone(&scheduler::upgrade::upgrade(&self.cib.clone().into()));
+        cluster.view = View::new(converted.with("validate-with", "none"), cluster.view.now, None);
+        Ok(cluster)
+    }
+
     /// Replaces the draft's configuration section with the edited one from `source`.
     fn keep_configuration(&mut self, source: &mut Source) -> Result<()> {
         let mut changed = source.document().map_err(refused)?;
@@ -362,7 +373,7 @@ impl Draft<'_> {
         &mut self,
         change: impl FnOnce(&mut Cluster) -> std::result::Result<T, AdminError>,
     ) -> Result<()> {
-        let mut cluster = Cluster::of_document(self.unvalidated().into(), TOOL).map_err(refused)?;
+        let mut cluster = self.cluster()?;
         change(&mut cluster).map_err(refused)?;
         self.keep_configuration(&mut cluster.source)
     }
@@ -381,7 +392,7 @@ impl Draft<'_> {
         if !may_control(self.host, self.real, resource) {
             return Err(Error::denied());
         }
-        let cluster = Cluster::of_document(self.unvalidated().into(), TOOL).map_err(refused)?;
+        let cluster = self.cluster()?;
         restart::affected(&cluster, resource).map_err(refused)?;
         self.effects.push(Effect::Restart { resource: resource.to_owned() });
         Ok(())

@@ -62,7 +62,7 @@ pub struct FailoverTest {
     pub origin: String,
     pub began: Time,
     pub stage: Stage,
-    pub(crate) since: Time,
+    since: Time,
     timeout_s: u32,
     involved: Vec<Involved>,
     /// The node that the test's constraint names.

@@ -6,7 +6,8 @@ use std::time::Duration;
 use admin::source::{CibLocation, OpenMode, Source};
 use cib::acl;
 use cib::journal::Journal;
-use status::problems::Votes;
+use status::forecast::Voters;
+use status::model::Time;
 use status::readiness::Readiness;
 use status::secrets::Secrets;
 use xml::Element;
@@ -21,6 +22,17 @@ const REPLY_TIMEOUT: Duration = Duration::from_secs(30);
 pub trait Host {
     /// The CIB, under the caller's ACLs.
     fn location(&self) -> CibLocation;
+
+    /// Whether a cluster acts on the CIB, which is not so for a file or a shadow copy.
+    fn is_live(&self) -> bool {
+        let location = self.location();
+        location.file.is_none() && location.shadow.is_none()
+    }
+
+    /// The time for rules, and for the records of jobs.
+    fn now(&self) -> Time {
+        Time::now()
+    }
 
     /// The client name that is recorded with changes.
     fn client(&self) -> String;
@@ -54,8 +66,9 @@ pub trait Host {
         admin::secrets::of(versions)
     }
 
-    fn votes(&self) -> Option<Votes> {
-        None
+    /// `None` unless the CIB is that of this node's cluster.
+    fn voters(&self) -> Option<Voters> {
+        self.location().is_local().then(admin::problems::voters).flatten()
     }
 
     /// The nodes' reports. With `is_fresh`, the nodes check again first.
@@ -129,12 +142,6 @@ impl dyn Host + '_ {
         cib.child_or_new("configuration");
         cib.child_or_new("status");
         Ok(cib)
-    }
-
-    /// Whether a cluster acts on the CIB, which is not so for a file or a shadow copy.
-    pub(crate) fn is_live(&self) -> bool {
-        let location = self.location();
-        location.file.is_none() && location.shadow.is_none()
     }
 
     /// Opens the CIB in the caller's name. The CIB manager applies the caller's ACLs again.

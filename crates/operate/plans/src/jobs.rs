@@ -13,6 +13,7 @@ use admin::wait_idle::Dc;
 use base::author::JOB_CLIENT;
 use cib::{CibVersion, merge};
 use status::model::Time;
+use status::turn::Turn;
 use xml::Element;
 
 use crate::ages::Ages;
@@ -53,9 +54,40 @@ pub(crate) fn before(deadline: Time, seconds: u32) -> Time {
     Time::from_s(deadline.s() - i64::from(seconds))
 }
 
-/// Follows "Waiting for".
-pub(crate) const JOIN: &str =
-    "Pacemaker to be online on all running nodes, because one may have a newer configuration";
+impl Seen {
+    /// Makes the jobs measure on the monotonic clock. Returns whether their stages have changed.
+    pub fn observe_ages(&mut self, ages: &mut Ages, now: base::Time) -> bool {
+        let has_changed = ages.observe(now, &self.cib, &self.model);
+        self.ages.clone_from(ages);
+        has_changed
+    }
+
+    /// The age of the stage that has stored this deadline, `limit_s` after its beginning.
+    pub(crate) fn age_before(&self, deadline: Time, limit_s: u32) -> Duration {
+        let by_wall_clock = self.now.s().saturating_sub(before(deadline, limit_s).s());
+        self.ages.of(deadline).unwrap_or(Duration::from_secs(by_wall_clock.try_into().unwrap_or(0)))
+    }
+
+    pub(crate) fn has_passed(&self, deadline: Time, limit_s: u32) -> bool {
+        self.age_before(deadline, limit_s).as_secs() >= limit_s.into()
+    }
+
+    pub(crate) fn age(&self, since: Time) -> Duration {
+        self.age_before(since, 0)
+    }
+
+    pub(crate) fn has_lasted(&self, since: Time, seconds: u32) -> bool {
+        self.age(since).as_secs() >= seconds.into()
+    }
+
+    /// [`Turn::is_stuck`], independent of the wall clocks.
+    pub fn is_stuck(&self, turn: &Turn) -> bool {
+        match self.ages.of(turn.stage_since) {
+            Some(age) => turn.is_stuck_after(age.as_secs()),
+            None => turn.is_stuck(self.now),
+        }
+    }
+}
 
 /// Call it before reading the CIB on which a new job is planned.
 ///
@@ -67,19 +99,22 @@ pub fn await_join(
     waiting: &mut dyn FnMut(&str),
 ) -> Result<()> {
     let mut dc = Dc::new(location.is_local());
+    let mut what = String::new();
     let has_ended = || {
         let is_pending = dc.is_join_pending();
         if is_pending {
-            waiting(JOIN);
+            let source = location.open(crate::TOOL, OpenMode::ReadOnly).map_err(Error::unreachable);
+            let seen = source.and_then(|mut it| read(location, &mut it));
+            what = seen.map_or_else(|_| "the CIB manager".into(), |it| it.why_undecided());
+            waiting(&what);
         }
         !is_pending
     };
     if programs::wait::until_true(limit, POLL_INTERVAL, has_ended) {
         return Ok(());
     }
-    let detail = format!("The cluster is still waiting for {JOIN}. Nothing was changed.");
-    Err(Error::new(ErrorKind::Busy, detail)
-        .with_help("Retry when `quorate status` shows them online."))
+    let detail = format!("The cluster is still waiting for {what}. Nothing was changed.");
+    Err(Error::new(ErrorKind::Busy, detail).with_help("`quorate status` shows what to do."))
 }
 
 /// A connection that follows the cluster's state.
@@ -152,7 +187,7 @@ impl Watch {
         (self.seen.now, self.polled_at) = (Time::now(), Instant::now());
         self.seen.observe(&mut self.idle, self.dc.now(), self.dc_state);
         if self.source.is_live()
-            && self.ages.observe(self.dc.now(), &mut self.seen)
+            && self.seen.observe_ages(&mut self.ages, self.dc.now())
             && self.shares_ages
         {
             self.ages.store();
@@ -215,7 +250,7 @@ impl Watch {
 
 fn read(location: &CibLocation, source: &mut Source) -> Result<Seen> {
     let cib = source.document().map_err(Error::unreachable)?;
-    let votes = location.is_local().then(admin::problems::votes).flatten();
+    let voters = location.is_local().then(admin::problems::voters).flatten();
     let secrets = admin::secrets::of(&[&cib]);
-    Ok(Seen::new(cib, votes, &secrets))
+    Ok(Seen::new(cib, voters, &secrets))
 }

@@ -1,6 +1,7 @@
 //! The one way to change a cluster with a preview: an [`Op`] says what is wanted, [`propose`] applies
 //! it to a copy of the CIB and predicts the cluster's reaction, and [`commit::write`] and
-//! [`effects::perform`] carry it out.
+//! [`effects::perform`] carry it out. [`refusal`] decides whether a command may go ahead, and
+//! [`comparison`] whether the cluster has done what the plan said.
 //!
 //! `crm` carries out the same operations without a preview, with the same functions. The cluster is "at
 //! rest" once it has no action left to execute. The "complete" CIB, `real`, is the one that no ACLs
@@ -11,6 +12,7 @@ pub mod ages;
 pub mod arrivals;
 mod commands;
 pub mod commit;
+pub mod comparison;
 mod configure;
 pub mod declared;
 mod deferred;
@@ -21,7 +23,6 @@ pub mod error;
 pub mod failover_test;
 #[cfg(test)]
 mod fixture;
-mod forecast;
 mod host;
 pub mod jobs;
 mod number;
@@ -29,6 +30,7 @@ mod objects;
 mod op;
 mod pairs;
 mod propose;
+pub mod refusal;
 pub mod relocation;
 mod run;
 mod seen;
@@ -37,6 +39,7 @@ mod simulate;
 mod staying;
 pub mod stops;
 mod store;
+mod summary;
 pub mod takeover;
 pub mod trial;
 pub mod turns;
@@ -47,7 +50,6 @@ mod warnings;
 pub use draft::{confirm_off_warning, fencing_warning, may_operate};
 pub use effects::Effect;
 pub use error::{Error, ErrorKind};
-pub use forecast::Forecast;
 pub use host::{Host, Local, TOKEN_SET};
 pub use number::ChangeNumber;
 pub use objects::changed_objects;
@@ -56,6 +58,7 @@ pub use propose::{Proposal, propose};
 pub use run::Options;
 pub use seen::Seen;
 pub use simulate::Prediction;
+pub use summary::Summary;
 
 /// The client name in requests and messages.
 const TOOL: &str = "plan";

@@ -234,8 +234,11 @@ pub struct Commit {
     pub took_s: Option<f64>,
     /// Once `at_rest`: the resources that the plan affected, and that should run but do not.
     pub not_running: Vec<NotRunning>,
-    /// The cleanups, restarts and fencing operations that failed, and the plan's `unmet`.
+    /// The cleanups, restarts and fencing operations that failed, and the plan's `unmet`. Once
+    /// `at_rest`, also the plan's actions that failed, and the fencing that followed.
     pub errors: Vec<String>,
+    /// Once `at_rest`: what else the cluster has done otherwise than planned.
+    pub differences: Vec<String>,
     /// Once `at_rest`: whether the automatic revert has taken the change back.
     pub reverted: bool,
     /// The services that the reverted change had stopped.

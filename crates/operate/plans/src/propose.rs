@@ -2,12 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use crate::{Effect, Host, Op, Outcome, Plan, Prediction, affected, commands, configure};
+use crate::comparison::Announced;
+use crate::{Effect, Host, Op, Plan, Prediction, affected, commands, configure, refusal};
 use admin::describe::{Detail, describe_change};
 use admin::review::{Force, Refusal, Review};
 use cib::merge;
 use scheduler::whatif::Placement;
-use status::model::{Location, ResourceRole, Time, build};
+use status::model::{Time, build};
 use status::problems::{Problem, texts};
 use xml::Element;
 
@@ -28,6 +29,9 @@ pub struct Proposal {
     pub read: Element,
     pub wanted: Element,
     pub effects: Vec<Effect>,
+    /// The services that run or are promoted now, but not after the plan.
+    pub stopped: Vec<String>,
+    pub announced: Announced,
     /// Where the resources are expected to end.
     pub placement: Placement,
     /// The resources that change or on which the cluster acts, with their groups and clones.
@@ -39,15 +43,6 @@ pub struct Proposal {
 }
 
 impl Proposal {
-    /// The services that run or are promoted now, but not after the plan.
-    pub fn stopped(&self) -> Vec<&str> {
-        let is_promoted = |all: &[Location]| all.iter().any(|it| it.role == ResourceRole::Promoted);
-        let stops = |it: &&Outcome| {
-            !it.from.is_empty() && it.to.is_empty() || is_promoted(&it.from) && !is_promoted(&it.to)
-        };
-        self.plan.in_the_end.iter().filter(stops).map(|it| it.resource.as_str()).collect()
-    }
-
     pub fn changes_configuration(&self) -> bool {
         !cib::diff::same(&self.read, &self.wanted)
     }
@@ -85,8 +80,8 @@ pub(crate) fn review(
     force: Force,
     secrets: &Secrets,
 ) -> Result<Vec<Problem>> {
-    let review =
-        Review::of(real, merged, host.votes()).permit(force).map_err(|Refusal(reasons)| {
+    let review = Review::of(real, merged, host.voters().map(|it| it.votes)).permit(force).map_err(
+        |Refusal(reasons)| {
             // The reasons may name objects that ACLs hide.
             let reads_all = host
                 .readable(real)
@@ -99,7 +94,8 @@ pub(crate) fn review(
                 .with_help("Correct the change. An administrator can also force it.");
             error.more.needs_force = true;
             error
-        })?;
+        },
+    )?;
     Ok(review.concerns().cloned().collect())
 }
 
@@ -111,7 +107,7 @@ pub(crate) fn stops_before(
     effects: &[Effect],
 ) -> Result<Vec<String>> {
     let stops = match host.is_live() {
-        true => crate::stops::needed(real, merged, Time::now())?,
+        true => crate::stops::needed(real, merged, host.now())?,
         false => Vec::new(),
     };
     match stops.first() {
@@ -157,7 +153,7 @@ pub fn propose(
         }
         draft.apply(op, &format!("/do/{index}"))?;
     }
-    let Draft { cib: mut wanted, effects, warnings, goals, adoption, .. } = draft;
+    let Draft { cib: mut wanted, effects, mut warnings, goals, adoption, .. } = draft;
     let (mut found, mut stops) = (Vec::new(), Vec::new());
     configure::keep_tokens(&read, &mut wanted);
     let secrets = host.secrets(&[real, &wanted]);
@@ -188,26 +184,29 @@ pub fn propose(
             found = added;
         }
     }
-    let input = build::input(&read, Time::now().s());
-    let Prediction { objects, forecast, report, unmet, warnings: more } = Prediction::after_stops(
+    let input = build::input(&read, host.now().s());
+    let Prediction { objects, forecast, summary, harms, unmet, warnings: more } = Prediction::new(
         &stops,
         (&read, &wanted),
         &[&ops[..], &goals].concat(),
         &effects,
-        input,
+        (input, host.voters()),
         &secrets,
     );
     adoption
         .iter()
-        .try_for_each(|it| it.require_start(&forecast.not_running, &report.end.state))?;
-    let affected = affected::resources((&read, &wanted), &report.end, None);
+        .try_for_each(|it| it.require_start(&summary.not_running, &forecast.end.state))?;
+    refusal::require_none(&harms, force)?;
+    warnings.extend(harms.iter().map(refusal::Harm::reason));
+    let announced = summary.announced();
+    let affected = affected::resources((&read, &wanted), &forecast.end, None);
     if ops.iter().any(|op| matches!(op, Op::Apply { .. })) {
-        found.extend(crate::warnings::untested(&report.end.state, &objects));
+        found.extend(crate::warnings::untested(&forecast.end.state, &objects));
     }
     found.extend(more);
     let is_move = ops.iter().any(|op| matches!(op, Op::Relocate { .. } | Op::Drain { .. }));
     let arrivals =
-        crate::arrivals::check(host.readiness(is_move), (real, &wanted), &report.placement);
+        crate::arrivals::check(host.readiness(is_move), (real, &wanted), &forecast.placement);
     if is_move && force == Force::No {
         crate::arrivals::require_ready(&arrivals)?;
     }
@@ -224,14 +223,14 @@ pub fn propose(
         id: String::new(),
         by: host.author(),
         on_version: build::version(real),
-        ends_at: Time::from_ms(Time::now().ms() + LIFETIME_MS),
+        ends_at: Time::from_ms(host.now().ms() + LIFETIME_MS),
         undoable: !changes.is_empty() && !ops.iter().any(Op::is_job),
         changes,
         objects,
-        steps: forecast.steps,
-        in_the_end: forecast.in_the_end,
-        not_running: forecast.not_running,
-        away_s: forecast.away_s,
+        steps: summary.steps,
+        in_the_end: summary.in_the_end,
+        not_running: summary.not_running,
+        away_s: summary.away_s,
         unmet: texts(&unmet),
         warnings,
         problems,
@@ -246,7 +245,9 @@ pub fn propose(
         read,
         wanted,
         effects,
-        placement: report.placement,
+        stopped: forecast.stopped(),
+        announced,
+        placement: forecast.placement,
         affected,
         // The start of a service includes its check, so a monitor would add nothing.
         trial: adoption.is_some().then(|| Limits { covers_monitors: false, ..Limits::default() }),

@@ -1,13 +1,15 @@
 //! A move that leaves no constraint: the job that removes it when the resource has arrived.
 
 use admin::moves::is_temporary;
+use scheduler::text::base_id;
 use serde::{Deserialize, Serialize};
 use status::jobs::Job;
-use status::model::Time;
+use status::model::{Node, Resource, Time};
 use xml::Element;
 
 use crate::error::{Error, ErrorKind, Result};
-use crate::jobs::{OVERDUE_S, QUIET, Step, after, before};
+use crate::jobs::{OVERDUE_S, QUIET, Step, after};
+use crate::seen::Count;
 use crate::trial::Trial;
 use crate::{Seen, staying};
 
@@ -20,6 +22,42 @@ pub struct Relocation {
     /// The constraints of all moves in progress, as XML. One that was edited since stays.
     constraints: Vec<String>,
     deadline: Time,
+}
+
+/// Whether `id` is `resource`, or inside it.
+fn is_part(seen: &Seen, id: &str, resource: &str) -> bool {
+    let parent = |it: &&Resource| seen.model.resource(it.parent.as_ref()?);
+    std::iter::successors(seen.model.resource(id), parent).any(|it| it.id == resource)
+}
+
+/// The constraint of a move outweighs a missing or negative promotion score, with which an agent
+/// says that the node's data is outdated.
+///
+/// # Errors
+/// The agent has not allowed a promotion on `node`.
+pub(crate) fn require_promotion_score(seen: &Seen, resource: &str, node: &str) -> Result<()> {
+    let is_score = |name: &str| {
+        name.strip_prefix("master-").is_some_and(|id| is_part(seen, base_id(id), resource))
+    };
+    let are_positive = |node: &Node| {
+        let scores = node.attributes.iter().filter(|(name, _)| is_score(name));
+        scores.map(|(_, score)| !score.starts_with('-')).reduce(|all, it| all && it)
+    };
+    let mut parts = seen.model.resources.iter().filter(|it| is_part(seen, &it.id, resource));
+    let is_promoted_by_constraints = seen.model.nodes.iter().all(|it| are_positive(it).is_none())
+        && parts.any(|it| Count::of(it).promoted > 0);
+    if seen.model.node(node).and_then(are_positive).unwrap_or(is_promoted_by_constraints) {
+        return Ok(());
+    }
+    let detail = format!(
+        "Nothing was changed. The agent of {resource} does not allow a promotion on {node}: its \
+         promotion score there is missing or negative, so the data may be outdated. Wait until \
+         that instance has caught up, or repair it."
+    );
+    let mut error =
+        Error::new(ErrorKind::Refused, detail).with_help("An administrator can also force this.");
+    error.more.needs_force = true;
+    Err(error)
 }
 
 impl Job for Relocation {
@@ -59,18 +97,15 @@ impl Relocation {
         let is_new = |it: &&Element| constraints(&seen.cib).all(|old| old != *it);
         all.extend(constraints(moved).filter(is_new).map(text));
         let job = Relocation { constraints: all, deadline: after(seen.now, TIMEOUT_S) };
+        // The move may also unbalance the nodes, so that another resource moves.
+        let holds_others = staying::hold(moved, seen.now);
         let mut later = Element::clone(&staying::reaction(moved, seen.now).end.cib);
         job.end(&mut later);
         let needs_default = staying::hold(&mut later, seen.now);
-        let is_part = |id: &str| {
-            let parents = std::iter::successors(seen.model.resource(id), |it| {
-                seen.model.resource(it.parent.as_ref()?)
-            });
-            parents.into_iter().any(|it| it.id == resource)
-        };
-        let back =
-            staying::moves(&later, seen.now).into_iter().find(|(id, _)| is_part(id)).map(|it| it.1);
-        let mut notes = Vec::from_iter(needs_default.then(|| staying::NOTE.to_owned()));
+        let mut moves = staying::moves(&later, seen.now).into_iter();
+        let back = moves.find(|(id, _)| is_part(seen, id, resource)).map(|it| it.1);
+        let mut notes =
+            Vec::from_iter((needs_default || holds_others).then(|| staying::NOTE.to_owned()));
         // A simulation cannot know the scores that an agent sets after a promotion.
         if seen.model.resource(resource).is_some_and(|it| it.promotable) {
             notes.extend(back.map(|node| {
@@ -93,10 +128,6 @@ impl Relocation {
         Ok(notes)
     }
 
-    pub(crate) fn since(&self) -> Time {
-        before(self.deadline, TIMEOUT_S)
-    }
-
     fn end(&self, cib: &mut Element) {
         Relocation::remove(cib);
         if let Some(all) = cib.at_mut(&CONSTRAINTS) {
@@ -113,7 +144,7 @@ impl Relocation {
         // The constraint also selects the first node of a new service.
         let is_early = Trial::of(&seen.cib).ok().flatten().is_some_and(|it| it.delays_starts());
         match !is_early && seen.is_idle_for(QUIET)
-            || seen.can_decide() && seen.has_lasted(self.since(), TIMEOUT_S)
+            || seen.can_decide() && seen.has_passed(self.deadline, TIMEOUT_S)
         {
             true => self.cancel(seen),
             false => Step::Wait(seen.activity()),

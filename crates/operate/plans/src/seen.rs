@@ -8,19 +8,19 @@ use cib::history::{Entry, Task};
 use scheduler::model::Role;
 use scheduler::whatif::Placement;
 use serde::{Deserialize, Serialize};
-use status::model::{Model, Resource, ResourceRole, ResourceState, Time};
-use status::problems::Votes;
+use status::forecast::Voters;
+use status::model::{Model, Node, NodeState, Resource, ResourceRole, ResourceState, Time, build};
 use status::readings::Readings;
 use status::secrets::Secrets;
 use xml::Element;
 
-use crate::NotRunning;
 use crate::ages::Ages;
-use crate::jobs::JOIN;
+use crate::{NotRunning, Op, Prediction};
 
 pub struct Seen {
     pub cib: Element,
     pub model: Model,
+    pub voters: Option<Voters>,
     pub now: Time,
     /// For how long the cluster has been idle.
     pub idle_for: Option<Duration>,
@@ -57,8 +57,8 @@ impl Count {
 
 impl Seen {
     /// Without [`observe`](Self::observe), the scheduler alone decides whether the cluster is idle.
-    pub fn new(cib: Element, votes: Option<Votes>, secrets: &Secrets) -> Seen {
-        Seen::at(&base::paths::host_name(), Time::now(), cib, votes, secrets)
+    pub fn new(cib: Element, voters: Option<Voters>, secrets: &Secrets) -> Seen {
+        Seen::at(&base::paths::host_name(), Time::now(), cib, voters, secrets)
     }
 
     /// Like [`new`](Self::new), for any node and time.
@@ -66,14 +66,15 @@ impl Seen {
         node: &str,
         now: Time,
         cib: Element,
-        votes: Option<Votes>,
+        voters: Option<Voters>,
         secrets: &Secrets,
     ) -> Seen {
         let mut readings = Readings { as_of: now, ..Readings::of_cib(cib.clone(), node) };
-        readings.observed.votes = votes;
+        readings.observed.votes = voters.as_ref().map(|it| it.votes);
         let (model, _) = readings.evaluate(Some(&cib), secrets, |_| {});
         let ages = Ages::default();
-        let mut seen = Seen { cib, model, now, idle_for: None, dc: DcState::NotAsked, ages };
+        let mut seen =
+            Seen { cib, model, voters, now, idle_for: None, dc: DcState::NotAsked, ages };
         seen.observe(&mut Idle::default(), base::Time::ZERO, DcState::NotAsked);
         seen
     }
@@ -111,6 +112,12 @@ impl Seen {
         let histories = self.cib.child("status").into_iter().flat_map(Element::descendants);
         let units = histories.filter(|it| matches!(it.get("class"), Some("systemd" | "service")));
         idle_for < limit && units.flat_map(Element::children).any(is_recent_start)
+    }
+
+    /// What the cluster would do if `after` replaced its CIB. `ops` say what that is meant to achieve.
+    pub fn predict(&self, after: &Element, ops: &[Op], secrets: &Secrets) -> Prediction {
+        let known = (build::input(&self.cib, self.now.s()), self.voters.clone());
+        Prediction::new(&[], (&self.cib, after), ops, &[], known, secrets)
     }
 
     /// The primitives, and the bundles without one.
@@ -153,10 +160,27 @@ impl Seen {
         NotRunning { resource: id.clone(), why }
     }
 
+    /// Why the cluster [cannot decide](Self::can_decide), to follow "Waiting for".
+    pub(crate) fn why_undecided(&self) -> String {
+        let is_starting = |it: &Node| {
+            let is_in_ring = self.voters.as_ref().is_some_and(|all| all.of(&it.name).is_some());
+            it.state == NodeState::Joining || is_in_ring && it.state != NodeState::Online
+        };
+        match self.model.status.dc.as_ref().filter(|_| self.model.status.live) {
+            None => "quorum and a DC".into(),
+            Some(_) if self.model.nodes.iter().any(is_starting) => {
+                "Pacemaker to be online on all running nodes, because one may have a newer \
+                 configuration"
+                    .into()
+            }
+            Some(dc) => format!("the DC {dc} to answer"),
+        }
+    }
+
     /// What keeps the cluster from being idle, to follow "Waiting for".
     pub fn activity(&self) -> String {
         if !self.can_decide() {
-            return if self.has_quorum_and_dc() { JOIN } else { "quorum and a DC" }.into();
+            return self.why_undecided();
         }
         let describe = |it: &Resource| {
             let stopping = it.instances.iter().find(|it| it.state == ResourceState::Stopping);
@@ -171,5 +195,21 @@ impl Seen {
         };
         let steps: Vec<String> = self.services().filter_map(describe).take(3).collect();
         if steps.is_empty() { "the cluster to become idle".into() } else { steps.join(", ") }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::fixture::{empty, seen};
+
+    #[test]
+    fn a_silent_dc_is_not_taken_for_a_starting_node() {
+        let mut cib = empty();
+        assert_eq!(seen(&cib).why_undecided(), "the DC n1 to answer");
+        let state = cib.child_or_new("status").children_mut().last().unwrap();
+        [("join", "down"), ("crmd", "offline"), ("expected", "down")]
+            .into_iter()
+            .for_each(|(name, value)| state.set(name, value));
+        assert!(seen(&cib).why_undecided().starts_with("Pacemaker to be online"));
     }
 }

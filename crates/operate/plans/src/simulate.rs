@@ -1,15 +1,16 @@
 //! Predicts what the cluster does after a commit.
 
 use crate::TOOL;
-use crate::{Effect, Forecast, NotRunning, Op, Outcome, changed_objects, forecast, warnings};
+use crate::refusal::{self, Asked, Harm};
+use crate::{Effect, NotRunning, Op, Outcome, Summary, changed_objects, summary, warnings};
+use status::forecast::{Facts, Forecast, Forecaster, Voters};
 use status::model::{Location, Time, build};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use admin::cluster::Cluster;
-use admin::insight::Report;
 use scheduler::text::base_id;
-use scheduler::whatif::{self, Events, ExecutedAction, SettleOptions, Settled};
+use scheduler::whatif::{Events, ExecutedAction, Settled};
 use scheduler::{ClusterState, Input};
 use xml::Element;
 
@@ -21,7 +22,9 @@ pub struct Prediction {
     /// The resources, nodes, constraints and option sets that change.
     pub objects: Vec<String>,
     pub forecast: Forecast,
-    pub report: Report,
+    pub summary: Summary,
+    /// Why a command that is not forced [refuses](refusal).
+    pub harms: Vec<Harm>,
     /// What was asked for and will not happen, with the reason.
     pub unmet: Vec<Problem>,
     /// Likely mistakes, and the assumptions of the simulation.
@@ -30,24 +33,13 @@ pub struct Prediction {
 
 impl Prediction {
     /// Simulates the change from `before` to `after`, followed by the effects. `ops` say what the
-    /// change is meant to achieve.
+    /// change is meant to achieve. The resources of `stops` [stop](crate::stops) first.
     pub fn new(
-        change: (&Element, &Element),
-        ops: &[Op],
-        effects: &[Effect],
-        input: Input,
-        secrets: &Secrets,
-    ) -> Prediction {
-        Prediction::after_stops(&[], change, ops, effects, input, secrets)
-    }
-
-    /// Like [`new`](Self::new), but these resources [stop](crate::stops) first.
-    pub fn after_stops(
         stops: &[String],
         (before, after): (&Element, &Element),
         ops: &[Op],
         effects: &[Effect],
-        input: Input,
+        (input, voters): (Input, Option<Voters>),
         secrets: &Secrets,
     ) -> Prediction {
         let objects = changed_objects(before, after);
@@ -56,15 +48,24 @@ impl Prediction {
         let stopped = (!stops.is_empty()).then(|| {
             let mut marked = Element::clone(&was.cib);
             admin::stop_marks::add(&mut marked, stops);
-            whatif::settle(&Arc::new(marked), SettleOptions { input, ..SettleOptions::default() })
+            Forecast::of(&Arc::new(marked), input).end
         });
         if let Some(status) = stopped.as_ref().and_then(|it| it.cib.child("status")) {
             cib.child_or_new("status").clone_from(status);
         }
         let mut notes = warnings::of_change(before, after, input.now);
         notes.extend(assume_promotion_scores(&mut cib, &was, input));
-        let (forecast, report) = simulate(before, &was, (stopped, cib), effects, &objects, input);
-        if !forecast.stable {
+        let facts = Facts::of_voters(voters);
+        let forecaster = Forecaster::new(&was, input, &facts);
+        let (summary, forecast) =
+            simulate(before, (&was, &forecaster), (stopped, cib), effects, &objects);
+        let mut harms = refusal::harms((&was, &facts), &forecaster, &forecast, &Asked::of(ops));
+        for harm in &mut harms {
+            if let Harm::Stop { loss, .. } = harm {
+                loss.why = secrets.redact(&loss.why);
+            }
+        }
+        if !summary.stable {
             notes.push(Problem::warning(
                 Kind::SchedulerComplaint,
                 "The cluster would not become idle after this change: a transition cannot be \
@@ -75,8 +76,8 @@ impl Prediction {
         let redacted = |all: Vec<Problem>| {
             all.into_iter().map(|it| Problem { text: secrets.redact(&it.text), ..it }).collect()
         };
-        let unmet = redacted(warnings::unmet(ops, &was, &report, input));
-        Prediction { objects, forecast, report, unmet, warnings: redacted(notes) }
+        let unmet = redacted(warnings::unmet(ops, &was, &forecast, input));
+        Prediction { objects, forecast, summary, harms, unmet, warnings: redacted(notes) }
     }
 }
 
@@ -120,14 +121,14 @@ fn assume_promotion_scores(cib: &mut Element, was: &ClusterState, input: Input) 
 /// `was` is the state of `before`, and `cib` the changed CIB. `stopped` precedes the change.
 fn simulate(
     before: &Element,
-    was: &ClusterState,
+    (was, forecaster): (&ClusterState, &Forecaster<'_>),
     (stopped, mut cib): (Option<Settled>, Element),
     effects: &[Effect],
     objects: &[String],
-    input: Input,
-) -> (Forecast, Report) {
+) -> (Summary, Forecast) {
     // The steps for the effects, which precede the scheduler's steps.
     let (mut effect_steps, mut events) = (Vec::new(), Events::default());
+    let mut requested = Vec::new();
     let mut named: BTreeSet<String> = objects.iter().cloned().collect();
     for effect in effects {
         match effect {
@@ -148,6 +149,7 @@ fn simulate(
             Effect::Fence { node, .. } => {
                 effect_steps.push(format!("fence {node}"));
                 events.node_fail.push(node.clone());
+                requested.push(node.clone());
             }
             Effect::ConfirmOff { node } => {
                 effect_steps.push(format!("record that {node} is off"));
@@ -156,24 +158,31 @@ fn simulate(
             Effect::Restart { .. } => {}
         }
     }
-    let mut cib = Arc::new(cib);
+    let cib = Arc::new(cib);
     // This fails only for an unknown node, which must be one that the plan itself adds or removes.
     // Such a node runs no resources, so the error is ignored.
-    drop(whatif::apply(&mut cib, &events, was, input.now));
-    let mut report = Report::new(Vec::new(), was, &cib, input, &[]);
+    let mut forecast =
+        forecaster.predict(&cib, &events).unwrap_or_else(|_| forecaster.after_change(&cib));
+    // The steps for the effects say the same.
+    forecast.events.clear();
     if let Some(first) = stopped {
-        prepend(&mut report.end, first);
+        prepend(&mut forecast.end, first);
     }
-    let mut forecast = Forecast::of(&report, before);
-    forecast.steps.retain(|step| !effect_steps.contains(step));
-    forecast.steps.splice(0..0, effect_steps);
-    add_not_started(&mut forecast, &report, &named);
+    let mut summary = Summary::of(&forecast, before);
+    if !summary.actions.is_empty() {
+        summary.anyway = forecaster.after_change(&was.cib).end.executed;
+    }
+    summary.steps.retain(|step| !effect_steps.contains(step));
+    summary.steps.splice(0..0, effect_steps);
+    requested.retain(|it| !summary.fenced.contains(it));
+    summary.fenced.extend(requested);
+    add_not_started(&mut summary, &forecast, &named);
     for effect in effects {
         if let Effect::Restart { resource } = effect {
-            add_restart(&mut forecast, &report, resource, before);
+            add_restart(&mut summary, &forecast, resource, before);
         }
     }
-    (forecast, report)
+    (summary, forecast)
 }
 
 fn prepend(end: &mut Settled, first: Settled) {
@@ -196,31 +205,31 @@ pub(crate) fn settled(mut cib: Element, cleared: &[(&str, &str)], now: Time) -> 
             clear_failures(&mut cib, &state, Some(&cleaned_primitives(&state, id)), Some(node));
         }
     }
-    whatif::settle(&Arc::new(cib), SettleOptions { input, ..SettleOptions::default() })
+    Forecast::of(&Arc::new(cib), input).end
 }
 
 /// Adds the resources that the plan names, and that do not start although they should.
-fn add_not_started(forecast: &mut Forecast, report: &Report, named: &BTreeSet<String>) {
-    let end = &report.end.state;
+fn add_not_started(summary: &mut Summary, forecast: &Forecast, named: &BTreeSet<String>) {
+    let end = &forecast.end.state;
     let inside = named.iter().filter_map(|id| end.find_resource(id)).flat_map(|it| end.leaves(it));
     let mut ids: BTreeSet<&str> = inside.filter_map(|it| end.rscs[it].xml.id()).collect();
     ids.extend(named.iter().map(String::as_str));
-    let is_listed = |id: &str| forecast.not_running.iter().any(|it| it.resource == id);
-    let stopped: Vec<_> = (report.placement.0.iter())
+    let is_listed = |id: &str| summary.not_running.iter().any(|it| it.resource == id);
+    let stopped: Vec<_> = (forecast.placement.0.iter())
         .filter(|(id, places)| places.is_empty() && ids.contains(id.as_str()))
         .filter(|(id, _)| end.should_run(id) && !is_listed(id))
         .map(|(id, _)| id.clone())
         .collect();
     if !stopped.is_empty() {
-        let reasons = report.end.reasons(&stopped).into_iter();
-        forecast
+        let reasons = forecast.end.reasons(&stopped).into_iter();
+        summary
             .not_running
             .extend(reasons.map(|(id, why)| NotRunning { resource: id.into(), why }));
     }
 }
 
-fn add_restart(forecast: &mut Forecast, report: &Report, resource: &str, measured: &Element) {
-    let cluster = Cluster::of_document(report.end.cib.clone(), TOOL);
+fn add_restart(summary: &mut Summary, forecast: &Forecast, resource: &str, measured: &Element) {
+    let cluster = Cluster::of_document(forecast.end.cib.clone(), TOOL);
     let affected = cluster.and_then(|cluster| admin::restart::affected(&cluster, resource));
     let affected = affected.unwrap_or_default();
     let each = |task: &'static str| {
@@ -232,9 +241,9 @@ fn add_restart(forecast: &mut Forecast, report: &Report, resource: &str, measure
     };
     let executed: Vec<ExecutedAction> = each("stop").rev().chain(each("start")).collect();
     for (id, node) in affected {
-        forecast.steps.push(format!("restart {id} on {node}"));
-        if !forecast.in_the_end.iter().any(|known| known.resource == id) {
-            let places = report.placement.of(&id).iter();
+        summary.steps.push(format!("restart {id} on {node}"));
+        if !summary.in_the_end.iter().any(|known| known.resource == id) {
+            let places = forecast.placement.of(&id).iter();
             let at: Vec<Location> = places
                 .map(|(node, role)| Location {
                     node: node.to_string(),
@@ -242,10 +251,11 @@ fn add_restart(forecast: &mut Forecast, report: &Report, resource: &str, measure
                 })
                 .collect();
             let what = "restarts".to_owned();
-            forecast.in_the_end.push(Outcome { resource: id, what, from: at.clone(), to: at });
+            summary.in_the_end.push(Outcome { resource: id, what, from: at.clone(), to: at });
         }
     }
-    forecast.away_s.extend(forecast::downtimes(&executed, &forecast.in_the_end, measured));
+    summary.away_s.extend(summary::downtimes(&executed, &summary.in_the_end, measured));
+    summary.actions.extend(executed);
 }
 
 /// A cleanup includes the whole group or clone that contains the resource.

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use admin::insight::Report;
+use status::forecast::Forecast;
 use status::model::{Time, build};
 use xml::Element;
 
@@ -11,9 +11,8 @@ pub(crate) const PAIR: &str = "quorate-stickiness-default";
 const NAME: &str = "resource-stickiness";
 
 /// How the cluster reacts to its CIB.
-pub(crate) fn reaction(cib: &Element, now: Time) -> Report {
-    let (input, cib) = (build::input(cib, now.s()), Arc::new(cib.clone()));
-    Report::new(Vec::new(), &scheduler::status(&cib, input), &cib, input, &[])
+pub(crate) fn reaction(cib: &Element, now: Time) -> Forecast {
+    Forecast::of(&Arc::new(cib.clone()), build::input(cib, now.s()))
 }
 
 /// The resources that would leave their node or their promoted role, each with its new nodes.

@@ -175,7 +175,7 @@ fn is_in_use(cib: &Element, ids: &[String], now: Time) -> bool {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Stops {
     pub resources: Vec<String>,
-    pub since: Time,
+    since: Time,
     /// The job counts as stuck after this time, but goes on: no clock may delete what still runs.
     pub deadline: Time,
 }
@@ -206,9 +206,17 @@ impl Stops {
         Stops { resources, since: before(deadline, timeout_s), deadline }
     }
 
+    fn limit_s(&self) -> u32 {
+        self.deadline.s().abs_diff(self.since.s()).try_into().unwrap_or(u32::MAX)
+    }
+
+    /// Release 0.4.0 stores only the deadline.
+    fn age_s(&self, seen: &Seen) -> u64 {
+        seen.age_before(self.deadline, self.limit_s()).as_secs()
+    }
+
     pub fn is_overdue(&self, seen: &Seen) -> bool {
-        let limit_s = self.deadline.s().abs_diff(self.since.s()).saturating_add(OVERDUE_S.into());
-        seen.age(self.since).as_secs() > limit_s
+        self.age_s(seen) > self.limit_s().saturating_add(OVERDUE_S).into()
     }
 
     pub fn names(&self) -> String {
@@ -269,7 +277,7 @@ impl Stops {
         const OPTION: &str = "record-pending";
         let mut settings =
             seen.cib.child("configuration").into_iter().flat_map(Element::descendants);
-        seen.has_lasted(self.since, RECORDED_AFTER_S)
+        self.age_s(seen) >= RECORDED_AFTER_S.into()
             && !settings.any(|it| it.has(OPTION) || it.get("name") == Some(OPTION))
             && !is_in_use(&seen.cib, &self.resources, seen.now)
     }

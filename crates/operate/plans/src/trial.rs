@@ -21,7 +21,7 @@ use self::scope::{Run, Scope};
 use self::stopping::Preparation;
 use crate::deferred::Next;
 use crate::error::{Error, ErrorKind, Result};
-use crate::jobs::{OVERDUE_S, QUIET, Step, Watch, after, before};
+use crate::jobs::{OVERDUE_S, QUIET, Step, Watch, after};
 use crate::seen::Count;
 use crate::stops::Stops;
 use crate::{Effect, NotRunning, Proposal, Seen, pairs};
@@ -160,12 +160,13 @@ impl Trial {
             return self.after_stops(seen, &stops);
         }
         let judge = Judge::new(self, seen);
-        let is_late = seen.has_lasted(self.since(), self.limits.timeout_s);
+        let is_late = seen.has_passed(self.deadline, self.limits.timeout_s);
         let settle = Duration::from_secs(self.limits.settle_s.into()).max(QUIET);
         // The cluster may have been idle before this stage, and a quick restart can pass unobserved.
+        let age = seen.age_before(self.deadline, self.limits.timeout_s);
         let has_lasted = |idle: Duration, is_idle: bool| {
-            let failed = judge.failed.iter().filter_map(|it| it.failure.at);
-            is_late || is_idle && failed.chain([self.since()]).all(|at| seen.age(at) >= idle)
+            let mut failed = judge.failed.iter().filter_map(|it| it.failure.at);
+            is_late || is_idle && age >= idle && failed.all(|at| seen.age(at) >= idle)
         };
         // Only the end of the trial waits for the slow actions of other services.
         let is_due = |idle| has_lasted(idle, seen.is_idle_for(idle) || judge.is_stalled());
@@ -227,15 +228,6 @@ impl Trial {
             }
             false => Step::Wait(seen.activity()),
         }
-    }
-
-    fn since(&self) -> Time {
-        before(self.deadline, self.limits.timeout_s)
-    }
-
-    /// When its stage and its stops began.
-    pub(crate) fn times(&self) -> [Option<Time>; 2] {
-        [Some(self.since()), self.stops().map(|it| it.since)]
     }
 
     /// Reverts the change now; [`next`](Self::next) then clears its failures. If a later change

@@ -14,7 +14,7 @@ use xml::Element;
 
 use crate::Seen;
 use crate::error::Result;
-use crate::jobs::{OVERDUE_S, Step, Watch, after, before};
+use crate::jobs::{OVERDUE_S, Step, Watch, after};
 use crate::trial::Trial;
 
 /// Above systemd's default limit for a start.
@@ -138,12 +138,8 @@ impl UnitTasks {
         self.tasks.iter().filter(|it| it.result.is_none())
     }
 
-    pub(crate) fn since(&self) -> Option<Time> {
-        self.deadline.map(|it| before(it, TIMEOUT_S))
-    }
-
     pub fn next(&self, seen: &Seen) -> Step {
-        match (self.since(), self.open().next()) {
+        match (self.deadline, self.open().next()) {
             _ if !seen.can_decide() => Step::Wait(seen.activity()),
             (None, _) if Trial::of(&seen.cib) != Ok(None) => {
                 Step::Wait("the end of the trial".into())
@@ -154,7 +150,7 @@ impl UnitTasks {
                 let job = UnitTasks { tasks, deadline: Some(after(seen.now, TIMEOUT_S)) };
                 Step::edit(seen, |cib| job.store(cib))
             }
-            (Some(since), Some(it)) if !seen.has_lasted(since, TIMEOUT_S) => {
+            (Some(deadline), Some(it)) if !seen.has_passed(deadline, TIMEOUT_S) => {
                 Step::Wait(format!("the nodes to {} {}", it.verb(), it.unit))
             }
             _ => Step::edit(seen, UnitTasks::remove),

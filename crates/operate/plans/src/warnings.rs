@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use admin::insight::Report;
 use scheduler::explain::{explain_resource, list};
 use scheduler::model::Role;
 use scheduler::text::base_id;
 use scheduler::{ClusterState, Input, PlanOptions};
 use status::View;
+use status::forecast::Forecast;
 use status::model::ResourceRole;
 use status::problems::rules::{self, Checker};
 use status::problems::{Kind, Problem, Subject};
@@ -41,11 +41,16 @@ pub(crate) fn untested(end: &ClusterState, objects: &[String]) -> Option<Problem
 }
 
 /// For each operation whose goal the cluster will not reach, a text that says why.
-pub(crate) fn unmet(ops: &[Op], was: &ClusterState, report: &Report, input: Input) -> Vec<Problem> {
-    let (end, before) = (&report.end.state, was.placement());
+pub(crate) fn unmet(
+    ops: &[Op],
+    was: &ClusterState,
+    forecast: &Forecast,
+    input: Input,
+) -> Vec<Problem> {
+    let (end, before) = (&forecast.end.state, was.placement());
     let plan = std::cell::LazyCell::new(|| {
         let input = Input { trace: true, ..input };
-        scheduler::schedule(&report.end.cib, PlanOptions { input, ..PlanOptions::default() })
+        scheduler::schedule(&forecast.end.cib, PlanOptions { input, ..PlanOptions::default() })
     });
     // Why the first primitive of a resource is where it is, or is not on the node `wanted`.
     let why = |unit: &str, wanted: Option<&str>| {
@@ -66,7 +71,7 @@ pub(crate) fn unmet(ops: &[Op], was: &ClusterState, report: &Report, input: Inpu
                 places.iter().filter(|(_, role)| !is_promotion || *role == Role::Promoted);
             counted.map(|(node, _)| node.to_string()).collect()
         };
-        let (from, to) = (nodes(before.of(unit)), nodes(report.placement.of(unit)));
+        let (from, to) = (nodes(before.of(unit)), nodes(forecast.placement.of(unit)));
         let (is_met, wanted) = match op {
             Op::Move { to: Some(node), .. } => (to.contains(node), Some(node.as_str())),
             Op::Ban { node: Some(node), .. } | Op::Standby { node, .. } => {
@@ -88,7 +93,12 @@ pub(crate) fn unmet(ops: &[Op], was: &ClusterState, report: &Report, input: Inpu
             (_, true) => format!("stays on {}", list(&to)),
             (_, false) => format!("runs on {}", list(&to)),
         };
-        let text = format!("{resource} {outcome}. {}", why(unit, wanted).unwrap_or_default());
+        let why = match is_promotion {
+            true => why_not_promoted(&plan, unit, wanted),
+            false => None,
+        }
+        .or_else(|| why(unit, wanted));
+        let text = format!("{resource} {outcome}. {}", why.unwrap_or_default());
         Some(Problem::warning(Kind::Unmet, text, "").about(Subject::Resource(resource.into())))
     };
     let mut found = Vec::new();
@@ -101,7 +111,7 @@ pub(crate) fn unmet(ops: &[Op], was: &ClusterState, report: &Report, input: Inpu
                 found.extend(judge(resource, op));
             }
             Op::Standby { node, .. } => {
-                let all = report.placement.0.iter();
+                let all = forecast.placement.0.iter();
                 let remaining = all.filter(|(_, places)| places.iter().any(|(it, _)| it == node));
                 found.extend(remaining.take(10).filter_map(|(id, _)| judge(id, op)));
             }
@@ -109,4 +119,16 @@ pub(crate) fn unmet(ops: &[Op], was: &ClusterState, report: &Report, input: Inpu
         }
     }
     found
+}
+
+/// Why the instance on `wanted`, or else one that is not promoted, does not get the role. `None` if
+/// there is no such instance.
+fn why_not_promoted(plan: &scheduler::Plan, unit: &str, wanted: Option<&str>) -> Option<String> {
+    let cluster = plan.cluster();
+    cluster.rscs.ids().filter(|it| base_id(&cluster.rscs[*it].id) == unit).find_map(|rsc| {
+        let node = &cluster.nodes[plan.assigned_node(rsc)?].name;
+        let promotion = explain_resource(plan, rsc, None).promotion;
+        let refused = promotion.filter(|it| !it.promoted && wanted.is_none_or(|it| node == it))?;
+        Some(format!("It is not promoted on {node}: {}.", refused.text))
+    })
 }

@@ -191,8 +191,7 @@ fn turn_for(
     then: fn(&mut Watch, &xml::Element) -> Result<Attempt, Error>,
 ) -> Result<Attempt, Error> {
     let (mut watch, name) = (watch()?, &node.name);
-    let votes = admin::problems::votes_of(node.id.0).unwrap_or(1);
-    match turns::take_for_job(&watch.seen, name, votes, &job.to_string(), absence) {
+    match turns::take_for_job(&watch.seen, name, &job.to_string(), absence) {
         // The restart would start a Pacemaker that an administrator has stopped.
         Ok(_) if absence == Absence::Restart && !turns::is_online(&watch.seen, name) => {
             Ok(Attempt::NotYet(format!("Pacemaker is not online on {name}; see `quorate status`")))

@@ -1,11 +1,11 @@
 //! `--plan`: what a command would do, after the command's own checks.
 
+use admin::source::CibLocation;
 use corosync_conf::text;
-use member::job::Job;
-use member::{Cluster, Error, Rehearsed};
-
-use crate::host::ThisHost;
-use crate::jobs;
+use member::Rehearsed;
+use member::job::{HostStep, Job, Step};
+use plans::jobs::Watch;
+use plans::{Summary, turns};
 
 /// The lines of a plan.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -18,21 +18,7 @@ impl Plan {
         Plan([format!("Plan: {title}")].into_iter().chain(steps).collect())
     }
 
-    /// `job` is the function that the command passes to [`jobs::run`].
-    pub fn of_job(mut job: impl FnMut(&mut Cluster) -> Result<Job, Error>) -> Result<Plan, Error> {
-        Plan::of_jobs(|cluster| Ok(vec![job(cluster)?]))
-    }
-
-    pub fn of_jobs(
-        mut jobs: impl FnMut(&mut Cluster) -> Result<Vec<Job>, Error>,
-    ) -> Result<Plan, Error> {
-        let all = member::rehearse(&ThisHost, &jobs::printer(&|_| {}), &mut jobs)?;
-        let plan = Plan(all.iter().flat_map(|it| Plan::of_rehearsed(it).0).collect());
-        let later = "Each later job is checked again when it begins, and may then be refused.";
-        Ok(plan.and((all.len() > 1).then_some(later)))
-    }
-
-    fn of_rehearsed(Rehearsed { job, notes }: &Rehearsed) -> Plan {
+    pub fn of_rehearsed(Rehearsed { job, notes }: &Rehearsed) -> Plan {
         let plan = Plan::of_steps(&job.title, job.steps.iter().map(|(step, _)| step));
         // Context lines could show a key that the file contains.
         let diff =
@@ -41,6 +27,7 @@ impl Plan {
         let changes = Vec::from_iter(changes.map(|it| format!("  {it}")));
         plan.and((!changes.is_empty()).then_some("Changes in corosync.conf:"))
             .and(changes)
+            .and(drains(job).iter().flat_map(drain_lines))
             .and(notes)
     }
 
@@ -49,6 +36,27 @@ impl Plan {
         self.0.extend(lines.into_iter().map(|it| it.to_string()));
         self
     }
+}
+
+/// Each node that the job drains, with what the cluster would do if that began now.
+pub(crate) fn drains(job: &Job) -> Vec<(&str, Summary)> {
+    let nodes = Vec::from_iter(job.steps.iter().filter_map(|(step, _)| match step {
+        Step::Host(HostStep::Drain(node)) => Some(node.name.as_str()),
+        _ => None,
+    }));
+    // Without Pacemaker, no resource moves.
+    let watch = (!nodes.is_empty()).then(|| Watch::open(&CibLocation::local()).ok()).flatten();
+    let predict = |node| Some((node, turns::plan_of_drain(&watch.as_ref()?.seen, node)?));
+    nodes.into_iter().filter_map(predict).collect()
+}
+
+fn drain_lines((node, summary): &(&str, Summary)) -> Vec<String> {
+    let down =
+        summary.not_running.iter().map(|it| format!("leave {} stopped: {}", it.resource, it.why));
+    let lines =
+        Vec::from_iter(summary.steps.iter().cloned().chain(down).map(|it| format!("  {it}")));
+    let title = (!lines.is_empty()).then(|| format!("To drain {node} now, the cluster will:"));
+    title.into_iter().chain(lines).collect()
 }
 
 #[cfg(test)]

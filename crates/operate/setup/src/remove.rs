@@ -13,10 +13,10 @@ use member::job::recipes::{self, Leaving, Start};
 use member::nodes::{self, Node};
 use member::{Cluster, Error};
 use plans::jobs::Watch;
-use plans::turns;
+use plans::{refusal, turns};
+use status::forecast::Voters;
 use xml::Element;
 
-use crate::host::ThisHost;
 use crate::plan::Plan;
 use crate::{existing, jobs, layout, machine, units, witness};
 
@@ -255,7 +255,26 @@ fn steps(cluster: &Cluster, named: &[Node], force: bool) -> Result<Vec<Parts>, E
     let is_quorate = Quorum::connect().and_then(|mut quorum| quorum.is_quorate()) == Ok(true);
     let steps = Situation { listed, running: &running, is_quorate }.plan(&named, force)?;
     cluster.require(&select(&running))?;
+    if let Some(first) = steps.first().filter(|_| !force) {
+        require_quorum_without(&select(&first.removed))?;
+    }
     Ok(steps.iter().map(|it| (select(&it.removed), select(&it.skipped))).collect())
+}
+
+/// A node that runs no Pacemaker takes no turn, but it still has a vote.
+fn require_quorum_without(nodes: &[Node]) -> Result<(), Error> {
+    // Without resources and a witness, quorum returns with the new file, and nothing stops.
+    let matters = |it: &Voters| it.has_witness() || !base::paths::is_engine_only();
+    let names = Vec::from_iter(nodes.iter().map(|it| it.name.clone()));
+    match admin::problems::voters().filter(matters).and_then(|it| refusal::quorum_loss(&it, &names))
+    {
+        Some(harm) => Err(Error::NotYet(format!(
+            "nothing was changed. {} {}",
+            harm.reason(),
+            harm.way_out().trim_end_matches('.')
+        ))),
+        None => Ok(()),
+    }
 }
 
 fn job(start: Start, leaving: &Leaving, skipped: &[Node]) -> Result<Job, Error> {
@@ -353,7 +372,7 @@ fn leave_running_cluster() -> Result<(), Error> {
         return member::request_removal(&own, &other);
     }
     drop(cluster);
-    member::run_until(&ThisHost, &jobs::printer(&|_| {}), &mut leave_job, &|_| has_left()).map(drop)
+    jobs::run_until(&|text| eprintln!("{text}"), leave_job, &|_| has_left())
 }
 
 fn other_node(cluster: &Cluster) -> Result<Node, Error> {

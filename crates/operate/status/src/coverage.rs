@@ -58,6 +58,8 @@ pub enum Obstacle {
     Banned,
     /// It revokes a disk reservation that no node ever makes.
     NoUnfencing,
+    /// It only waits for the kernel's crash dump, which a power cut or a hang does not begin.
+    OnlyAfterCrash,
     NoSbd,
     /// [`Risk::FlawedSbd`] has the cause.
     FlawedSbd,

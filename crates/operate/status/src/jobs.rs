@@ -142,6 +142,14 @@ fn entries(cib: &Element) -> impl Iterator<Item = &Element> {
     alerts::entries(cib).chain(cib::jobs::records(cib))
 }
 
+/// The [name](Job::NAME) and the summary of each job, and its state as JSON.
+pub fn states(cib: &Element) -> impl Iterator<Item = (&str, &str, &str)> {
+    entries(cib).filter_map(|entry| {
+        let state = value(entry, "state").or_else(|| value(entry, "password_state"))?;
+        Some((entry.id()?.strip_prefix(PREFIX)?, value(entry, SUMMARY).unwrap_or_default(), state))
+    })
+}
+
 pub fn has_any(cib: &Element) -> bool {
     entries(cib).next().is_some()
 }

@@ -209,6 +209,7 @@ impl Problem {
             ("Now", self.now.clone()),
             ("Advice", Some(self.help.clone())),
             ("Command", self.command.clone()),
+            ("To silence", self.kind.is_hint().then(|| rules::silencing_command(self))),
         ];
         lines.into_iter().filter_map(|(label, text)| Some((label, text?))).collect()
     }

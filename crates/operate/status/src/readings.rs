@@ -5,14 +5,16 @@ use std::sync::Arc;
 
 use events::EventId;
 use pacemaker_client::retry_delay::Notice;
-use scheduler::survive::Quorum;
 use scheduler::{Plan, PlanOptions};
 use xml::Element;
 
 use crate::View;
+pub use crate::forecast::Member;
+use crate::forecast::survival::Baseline;
+use crate::forecast::{Facts, QuorumOptions, Voters};
 use crate::model::build::{self, Context};
 use crate::model::{Model, Time};
-use crate::problems::rules::{Checker, Setup};
+use crate::problems::rules::Setup;
 use crate::problems::{self, NotSurvived, Observed, Problem};
 use crate::readiness::Readiness;
 use crate::secrets::Secrets;
@@ -124,8 +126,9 @@ impl Readings {
             Some((view, plan)) => problems::problems_with_plan(view, plan, observed),
             None => problems::problems(None, observed),
         };
-        problems
-            .extend(running.iter().flat_map(|(view, _)| Setup::new(view).check(Checker::Hints)));
+        let (hints, silenced) =
+            running.map(|(view, _)| Setup::new(view).hints()).unwrap_or_default();
+        problems.extend(hints);
         stamp(&mut problems);
         let is_quorate =
             |view: &View| observed.votes.map_or(view.sched.quorate, |votes| votes.quorate);
@@ -141,23 +144,20 @@ impl Readings {
             secrets,
         };
         let mut model = build::model(cluster, &context);
+        model.status.silenced_hints = silenced.into_iter().map(|it| it.id).collect();
         model.status.cursor = Some(self.cursor.to_string());
         (model, problems)
     }
 
-    /// How to simulate quorum. The simulation counts nodes, and ignores nodes
-    /// with other than one vote. So the real votes decide whether quorum survives any one loss.
-    pub fn quorum_after_a_loss(&self) -> Quorum {
-        if let Some(spare) = self.observed.spare_nodes(false) {
-            return Quorum::Spare(spare.unwrap_or(0));
-        }
-        let members = self.engine.iter().flat_map(|engine| &engine.members);
-        match self.observed.votes.zip(members.map(|member| member.votes).max()) {
-            Some((votes, most)) if votes.total.saturating_sub(most) >= votes.needed => {
-                Quorum::Always
-            }
-            _ => Quorum::Count,
-        }
+    /// `None` while votequorum does not respond.
+    pub fn voters(&self) -> Option<Voters> {
+        let engine = self.engine.as_ref()?;
+        Voters::new(&self.observed, &engine.members, engine.quorum_options)
+    }
+
+    /// What the forecast needs besides the CIB.
+    pub fn facts(&self) -> Facts {
+        Facts { voters: self.voters(), readiness: self.readiness.clone() }
     }
 }
 
@@ -174,13 +174,7 @@ pub struct Engine {
     /// The other nodes' addresses, by node name and link number.
     pub addresses: BTreeMap<(String, u8), String>,
     pub token_timeout_ms: Option<u32>,
-}
-
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Member {
-    pub id: u32,
-    pub name: String,
-    pub votes: u32,
+    pub quorum_options: QuorumOptions,
 }
 
 /// The result of simulating the failure of each online node, when the cluster was last at rest.
@@ -196,19 +190,12 @@ impl Survival {
     /// `None` if it was cancelled.
     pub fn simulate(
         cib: &Arc<Element>,
-        quorum: Quorum,
-        readiness: &Arc<Readiness>,
+        facts: Facts,
         is_cancelled: impl Fn() -> bool,
     ) -> Option<Survival> {
         let input = build::input(cib, Time::now().s());
-        let baseline = crate::survival::baseline(cib, input, quorum, readiness);
-        let simulator = baseline.simulator();
         let mut survival = Survival::default();
-        for set in baseline.sets(1) {
-            if is_cancelled() {
-                return None;
-            }
-            let verdict = simulator.try_set(&set);
+        for verdict in Baseline::new(cib, input, facts).try_all(1, is_cancelled)? {
             let node = verdict.failed.first()?.to_string();
             survival.survived.insert(node.clone(), verdict.is_survived());
             if !verdict.is_survived() {

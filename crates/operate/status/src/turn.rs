@@ -101,7 +101,7 @@ pub struct Turn {
     pub progress: Progress,
     #[serde(default)]
     pub expected: Vec<Expected>,
-    /// The node's votes.
+    /// The node's votes, which only release 0.4.0 reads.
     #[serde(default)]
     pub votes: u32,
     /// The work continues although the cluster needs the node.

@@ -20,7 +20,7 @@ use pacemaker_client::sbd::DiskTimeouts;
 use rand::RngExt;
 use rand::rngs::StdRng;
 
-use self::command::Command;
+pub(super) use self::command::Command;
 use self::member::Member;
 use self::rules::Rules;
 use self::terminal::Terminal;
@@ -49,7 +49,7 @@ pub(super) struct NodeJobs {
 }
 
 impl NodeJobs {
-    fn start(&mut self, cluster: &Cluster, at: usize, command: Command) {
+    pub fn start(&mut self, cluster: &Cluster, at: usize, command: Command) {
         self.commands += 1;
         cluster.log(format_args!("n{}: node command {} is {command:?}", at + 1, self.commands));
         self.terminals.push(Terminal::new(at, self.commands, command));

@@ -5,6 +5,7 @@ use corosync_client::votequorum::{FLAG_QDEVICE_CAST_VOTE, Info};
 use events::recorder::Input;
 use pacemaker::pacemakerd::Daemon;
 use pacemaker_client::fenced::options;
+use status::forecast::{Member, Voters};
 use status::problems::{Observed, Problem, Votes, Witness, problems};
 use status::{FenceEvent, Live, View, incident};
 use xml::Element;
@@ -24,8 +25,41 @@ fn votes_of(own: &Info, quorate: bool) -> Votes {
     }
 }
 
-pub(super) fn votes(cluster: &mut Cluster, at: usize) -> Option<Votes> {
-    Some(votes_of(&cluster.votes(at, NodeId(0))?, cluster.is_quorate(at)))
+/// Mirrors `admin::problems::voters`.
+pub(super) fn voters(cluster: &mut Cluster, at: usize) -> Option<Voters> {
+    let member = |at: usize| Member { id: id_of(at).0, name: name(at), votes: 1 };
+    let members = Vec::from_iter(ring_of(cluster, at).into_iter().map(member));
+    Voters::new(&observe_votes(cluster, at)?, &members, Default::default())
+}
+
+fn name(at: usize) -> String {
+    format!("n{}", at + 1)
+}
+
+fn observe_votes(cluster: &mut Cluster, at: usize) -> Option<Observed> {
+    let (own, ring) = (cluster.votes(at, NodeId(0))?, ring_of(cluster, at));
+    let witness = cluster.mix.has_witness().then(|| {
+        let lacks_vote = |node: &usize| {
+            cluster.votes(at, id_of(*node)).is_some_and(|it| it.flags & FLAG_QDEVICE_CAST_VOTE == 0)
+        };
+        let without_vote = ring.iter().copied().filter(lacks_vote).map(name).collect();
+        let voter = cluster.machines[at].voter.as_ref();
+        Witness {
+            votes: own.qdevice_votes,
+            is_counted: own.flags & FLAG_QDEVICE_CAST_VOTE != 0,
+            without_vote,
+            trouble: voter.and_then(|it| it.trouble.clone()),
+            has_leases: voter.is_some_and(|it| it.memory.is_leased()),
+            ..Witness::default()
+        }
+    });
+    Some(Observed {
+        node: Some(name(at)),
+        votes: Some(votes_of(&own, cluster.is_quorate(at))),
+        witness,
+        absent: (0..cluster.mix.nodes).filter(|it| !ring.contains(it)).map(name).collect(),
+        ..Observed::default()
+    })
 }
 
 pub(super) fn status(cluster: &mut Cluster, at: usize) -> Option<Vec<Problem>> {
@@ -34,23 +68,7 @@ pub(super) fn status(cluster: &mut Cluster, at: usize) -> Option<Vec<Problem>> {
 
 /// Mirrors `admin::problems::read`. Links, readiness and the DC's notice of a delay are missing.
 pub(super) fn read(cluster: &mut Cluster, at: usize) -> Option<(View, Vec<Problem>)> {
-    let (own, ring) = (cluster.votes(at, NodeId(0))?, ring_of(cluster, at));
-    let name = |at: usize| format!("n{}", at + 1);
-    let witness = cluster.mix.has_witness().then(|| {
-        let lacks_vote = |node: &usize| {
-            cluster.votes(at, id_of(*node)).is_some_and(|it| it.flags & FLAG_QDEVICE_CAST_VOTE == 0)
-        };
-        Witness {
-            votes: own.qdevice_votes,
-            is_counted: own.flags & FLAG_QDEVICE_CAST_VOTE != 0,
-            without_vote: ring.iter().copied().filter(lacks_vote).map(name).collect(),
-            ..Witness::default()
-        }
-    });
     let mut observed = Observed {
-        node: Some(name(at)),
-        votes: Some(votes_of(&own, cluster.is_quorate(at))),
-        witness,
         sick: cluster.verdicts(at).iter().map(|it| it.named(|id| format!("n{id}"))).collect(),
         silent_dc: cluster.machines[at].keys.silent_dc.clone(),
         silent_nodes: cluster.machines[at].keys.silent_nodes.clone(),
@@ -59,8 +77,7 @@ pub(super) fn read(cluster: &mut Cluster, at: usize) -> Option<(View, Vec<Proble
             .filter(|it| cluster.hosts[at].hangs(*it))
             .map(|it| it.name().to_owned())
             .collect(),
-        absent: (0..cluster.mix.nodes).filter(|it| !ring.contains(it)).map(name).collect(),
-        ..Observed::default()
+        ..observe_votes(cluster, at)?
     };
     let live = Live {
         pacemakerd: None,

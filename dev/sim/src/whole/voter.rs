@@ -28,7 +28,7 @@ pub(super) struct Voter {
     has_ended: bool,
     has_leases: bool,
     has_mixed_votes: bool,
-    memory: Memory,
+    pub memory: Memory,
     revision: Revision,
     pub engine: ConnId,
     /// When to look for the answer to the registration.

@@ -12,7 +12,7 @@ use xml::Element;
 use super::cluster::{Cluster, Event};
 use super::facts::ring_of;
 use super::mix::seconds;
-use super::report::votes;
+use super::report::voters;
 use crate::stack::admin;
 
 /// A write that the CIB manager has not answered yet.
@@ -72,13 +72,13 @@ impl Watch {
         };
         if !self.seen.as_ref().is_some_and(is_current) {
             let (name, cib) = (host.name.clone(), host.document()?.clone());
-            let seen = Seen::at(&name, wall, cib, votes(cluster, at), &Default::default());
+            let seen = Seen::at(&name, wall, cib, voters(cluster, at), &Default::default());
             self.seen = Some((now, seen));
         }
         let (_, seen) = self.seen.as_mut()?;
         seen.now = wall;
         seen.observe(&mut self.idle, now, ask_dc(cluster, at));
-        self.ages.observe(now, seen);
+        seen.observe_ages(&mut self.ages, now);
         Some(seen)
     }
 

@@ -30,6 +30,12 @@ pub struct Memory {
     is_unsettled: bool,
 }
 
+impl Memory {
+    pub fn is_leased(&self) -> bool {
+        self.is_leased
+    }
+}
+
 /// The witness's answer for this ring, on this connection.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Answer {

@@ -11,8 +11,7 @@ use base::CrmExit;
 use cli::{Command, Parsed, flag, value};
 use ecow::EcoString;
 use scheduler::explain::list;
-use scheduler::ids::NodeIx;
-use scheduler::survive::{Baseline, Quorum, Verdict};
+use status::forecast::survival::{Baseline, Verdict};
 
 use super::{State, common_options};
 use crate::output::{self, Fail, Out};
@@ -64,13 +63,8 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
         .unwrap_or(1);
     let state = State::read(location, "survive", parsed)?;
     let observed = state.observed(location);
-    let quorum = match observed.spare_nodes(false) {
-        _ if parsed.has("keep-quorum") => Quorum::Always,
-        Some(spare) => Quorum::Spare(spare.unwrap_or(0)),
-        None => Quorum::Count,
-    };
-    let readiness = state.readiness(location).into();
-    let baseline = status::survival::baseline(&state.cib, state.input(), quorum, &readiness);
+    let mut baseline = Baseline::new(&state.cib, state.input(), state.facts(location));
+    baseline.keeps_quorum = parsed.has("keep-quorum");
     let sets = baseline.sets(failures);
     let verdicts = try_all(&baseline, &sets, threads, out.quiet);
     let lost_witness = observed.witness.filter(|it| it.is_lost() && !parsed.has("keep-quorum"));
@@ -93,23 +87,30 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
 }
 
 /// Simulates the failure of each set of nodes in parallel. Results are in the order of `sets`.
-fn try_all(baseline: &Baseline, sets: &[Vec<NodeIx>], threads: usize, quiet: bool) -> Vec<Verdict> {
+fn try_all(
+    baseline: &Baseline,
+    sets: &[Vec<EcoString>],
+    threads: usize,
+    quiet: bool,
+) -> Vec<Verdict> {
     let next = AtomicUsize::new(0);
     let verdicts: Mutex<Vec<(usize, Verdict)>> = Mutex::new(Vec::new());
     let progress = Progress::new(sets.len(), quiet);
     std::thread::scope(|scope| {
         for _ in 0..threads.min(sets.len()) {
             scope.spawn(|| {
-                let simulator = baseline.simulator();
-                loop {
-                    let at = next.fetch_add(1, Ordering::Relaxed);
-                    let Some(set) = sets.get(at) else { return };
-                    let verdict = simulator.try_set(set);
-                    // A panic in another thread cannot leave the list inconsistent.
-                    let mut all = verdicts.lock().unwrap_or_else(|poisoned| poisoned.into_inner());
-                    all.push((at, verdict));
-                    progress.show(all.len());
-                }
+                baseline.simulate(|simulator| {
+                    loop {
+                        let at = next.fetch_add(1, Ordering::Relaxed);
+                        let Some(set) = sets.get(at) else { return };
+                        let verdict = simulator.try_set(set);
+                        // A panic in another thread cannot leave the list inconsistent.
+                        let mut all =
+                            verdicts.lock().unwrap_or_else(|poisoned| poisoned.into_inner());
+                        all.push((at, verdict));
+                        progress.show(all.len());
+                    }
+                })
             });
         }
     });
@@ -246,6 +247,9 @@ fn verdict_lines(baseline: &Baseline, verdict: &Verdict, detail: bool, lines: &m
         let names = list(&to_strings(&verdict.degraded));
         facts.push(format!("fewer instances of {names}"));
     }
+    if !verdict.given_up.is_empty() {
+        facts.push(format!("without {}", list(&to_strings(&verdict.given_up))));
+    }
     if !verdict.stable {
         facts.push("the recovery never ends".into());
     }
@@ -308,8 +312,8 @@ mod tests {
         );
         let cib = Arc::new(xml::parse(&cib).unwrap());
         let input = scheduler::Input { now: 1_700_000_000, ..scheduler::Input::default() };
-        let baseline = Baseline::new(&cib, input, Quorum::Always);
-        let verdict = baseline.simulator().try_set(&baseline.nodes[..1]);
+        let baseline = Baseline::new(&cib, input, Default::default());
+        let verdict = baseline.simulate(|it| it.try_set(&baseline.nodes[..1]));
         (baseline, verdict)
     }
 

@@ -1,6 +1,8 @@
 //! `quorate whatif`: simulates events and shows the resulting actions and placement.
 
-use admin::insight::Report;
+use std::sync::Arc;
+
+use admin::insight::whatif_json;
 use admin::source::CibLocation;
 use base::CrmExit;
 use cli::{Command, Parsed, flag, value};
@@ -8,7 +10,8 @@ use ecow::EcoString;
 use scheduler::explain::list;
 use scheduler::model::Role;
 use scheduler::simulate::OpSpec;
-use scheduler::whatif::{Change, EventError, Events, apply};
+use scheduler::whatif::{Change, EventError, Events};
+use status::forecast::{Facts, Forecast, Forecaster, Voters};
 use xml::Element;
 
 use super::{State, common_options, read_document};
@@ -84,12 +87,17 @@ fn parse_events(parsed: &Parsed) -> Result<Events, Fail> {
             })
         })
         .transpose()?;
+    let op_fail = parsed.values("op-fail").map(OpSpec::parse);
+    let op_fail = op_fail.collect::<Result<Vec<_>, _>>().map_err(Fail::usage)?;
     Ok(Events {
         node_down: list("node-down"),
         node_fail: list("node-fail"),
         standby: list("standby"),
         online: list("online"),
         resource_fail,
+        leaving: Vec::new(),
+        witness_fails: parsed.has("witness-fail"),
+        op_fail,
         quorum,
         ticket_grant: list("ticket-grant"),
         ticket_revoke: list("ticket-revoke"),
@@ -106,31 +114,27 @@ fn event_failure(error: EventError) -> Fail {
 }
 
 fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExit, Fail> {
-    let mut events = parse_events(parsed)?;
-    let op_fail = parsed
-        .values("op-fail")
-        .map(OpSpec::parse)
-        .collect::<Result<Vec<_>, _>>()
-        .map_err(Fail::usage)?;
-    let mut state = State::read(location, "whatif", parsed)?;
-    let does_witness_fail = parsed.has("witness-fail");
-    let has_witness = state.observed(location).count_votes(&mut events, does_witness_fail);
-    if does_witness_fail && !has_witness {
+    let events = parse_events(parsed)?;
+    let state = State::read(location, "whatif", parsed)?;
+    let Facts { voters, readiness } = state.facts(location);
+    if events.witness_fails && !voters.as_ref().is_some_and(Voters::has_witness) {
         return Err(Fail::usage("--witness-fail needs a node of a running cluster with a witness"));
     }
-    let before = scheduler::status(&state.cib, state.input());
-    let mut descriptions =
-        apply(&mut state.cib, &events, &before, state.now).map_err(event_failure)?;
-    descriptions.extend(does_witness_fail.then(|| "the witness fails".into()));
-    let readiness = state.readiness(location);
-    let report =
-        Report::whatif(descriptions, &before, &state.cib, state.input(), &op_fail, readiness);
+    let readiness = match &events.configuration {
+        Some(changed) => Arc::unwrap_or_clone(readiness).valid_for(&state.cib, changed).into(),
+        None => readiness,
+    };
+    let (before, facts) =
+        (scheduler::status(&state.cib, state.input()), Facts { voters, readiness });
+    let forecaster = Forecaster::new(&before, state.input(), &facts);
+    let mut forecast = forecaster.predict(&state.cib, &events).map_err(event_failure)?;
+    forecaster.add_earlier_outages(&mut forecast);
     if parsed.has("json") {
-        out.line(&base::json::pretty(&report.json()));
+        out.line(&base::json::pretty(&whatif_json(&forecast)));
     } else {
-        out.text(&text(&report, parsed.has("all")));
+        out.text(&text(&forecast, parsed.has("all")));
     }
-    let all_well = report.end.stable && report.stopped.is_empty();
+    let all_well = forecast.end.stable && forecast.lost.is_empty();
     Ok(if all_well { CrmExit::Ok } else { CrmExit::Error })
 }
 
@@ -146,18 +150,18 @@ fn places(places: &[(EcoString, Role)]) -> String {
     if words.is_empty() { "nowhere".into() } else { list(&words) }
 }
 
-/// Formats the report. `all` adds the final placement of every resource.
-pub(crate) fn text(report: &Report, all: bool) -> String {
+/// Formats the forecast. `all` adds the final placement of every resource.
+pub(crate) fn text(forecast: &Forecast, all: bool) -> String {
     let mut lines: Vec<String> = Vec::new();
-    if !report.events.is_empty() {
+    if !forecast.events.is_empty() {
         lines.push("If this happens:".into());
-        lines.extend(report.events.iter().map(|event| format!("  {event}")));
+        lines.extend(forecast.events.iter().map(|event| format!("  {event}")));
         lines.push(String::new());
     }
-    if report.end.transitions.is_empty() {
+    if forecast.end.transitions.is_empty() {
         lines.push("The cluster has nothing to do.".into());
     }
-    for (n, summary) in report.end.transitions.iter().enumerate() {
+    for (n, summary) in forecast.end.transitions.iter().enumerate() {
         lines.push(if n == 0 { "the cluster does this:".into() } else { "and then:".to_owned() });
         lines.extend(summary.iter().map(|line| format!("  {}", line.text)));
         if summary.is_empty() {
@@ -165,11 +169,11 @@ pub(crate) fn text(report: &Report, all: bool) -> String {
         }
     }
     lines.push(String::new());
-    if report.changes.is_empty() {
+    if forecast.changes.is_empty() {
         lines.push("Everything runs where it runs now.".into());
     } else {
         lines.push("In the end:".into());
-        for change in &report.changes {
+        for change in &forecast.changes {
             let Change { resource, what, from, to } = change;
             lines.push(match *what {
                 "starts" => format!("  {resource} starts on {}", places(to)),
@@ -182,29 +186,33 @@ pub(crate) fn text(report: &Report, all: bool) -> String {
             });
         }
     }
-    if !report.end.restarted.is_empty() {
-        let names: Vec<String> = report.end.restarted.iter().map(ToString::to_string).collect();
+    if !forecast.end.restarted.is_empty() {
+        let names: Vec<String> = forecast.end.restarted.iter().map(ToString::to_string).collect();
         lines.push(format!("Restarted where they are: {}", list(&names)));
     }
-    if !report.end.fenced.is_empty() {
-        let names: Vec<String> = report.end.fenced.iter().map(ToString::to_string).collect();
+    if !forecast.end.fenced.is_empty() {
+        let names: Vec<String> = forecast.end.fenced.iter().map(ToString::to_string).collect();
         lines.push(format!("Fenced: {}", list(&names)));
     }
-    lines.extend(report.end.not_fenced.iter().map(ToString::to_string));
-    lines.extend(report.readiness.iter().cloned());
-    if !report.stopped.is_empty() {
+    if !forecast.reset.is_empty() {
+        let names: Vec<String> = forecast.reset.iter().map(ToString::to_string).collect();
+        lines.push(format!("Reset by the watchdog, for lack of quorum: {}", list(&names)));
+    }
+    lines.extend(forecast.end.not_fenced.iter().map(ToString::to_string));
+    lines.extend(forecast.readiness.iter().cloned());
+    if !forecast.lost.is_empty() {
         lines.push(String::new());
         lines.push("These should run and do not:".into());
-        lines.extend(report.stopped.iter().map(|(rsc, why)| format!("  {rsc}: {why}")));
+        lines.extend(forecast.lost.iter().map(|it| format!("  {}: {}", it.resource, it.why)));
     }
-    if !report.end.stable {
+    if !forecast.end.stable {
         lines.push(String::new());
         lines.push("The cluster does not become idle: a transition cannot be completed, or the transitions never end.".into());
     }
     if all {
         lines.push(String::new());
         lines.push("Where everything runs then:".into());
-        for (rsc, at) in &report.placement.0 {
+        for (rsc, at) in &forecast.placement.0 {
             lines.push(format!("  {rsc}: {}", places(at)));
         }
     }

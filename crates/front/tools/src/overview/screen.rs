@@ -33,7 +33,7 @@ impl Screen<'_> {
     pub(super) fn text(&self, part: Option<&str>, incident: Option<&Incident>) -> String {
         let jobs = crate::work::jobs::text(&self.model.status.jobs);
         let parts = match part {
-            Some("problems") => vec![problems::text(self.problems)],
+            Some("problems") => vec![problems::text(self.problems), self.silenced(usize::MAX)],
             Some("nodes") if self.readings.observed.is_engine_only => vec![self.ring()],
             None if self.readings.observed.is_engine_only => {
                 vec![self.head(), self.worst_problems(), jobs, self.ring()]
@@ -50,6 +50,7 @@ impl Screen<'_> {
             None => vec![
                 self.head(),
                 self.worst_problems(),
+                self.silenced(0),
                 jobs,
                 self.resources(RESOURCES_MAX),
                 self.moves(RESOURCES_MAX),
@@ -131,6 +132,15 @@ impl Screen<'_> {
             text += &format!("and {} more: quorate status problems\n", rest.len());
         }
         text
+    }
+
+    /// Counts the silenced hints, and names them if there are no more than `named_max`.
+    fn silenced(&self, named_max: usize) -> String {
+        match &self.model.status.silenced_hints[..] {
+            [] => String::new(),
+            all if all.len() > named_max => format!("Silenced hints: {}.\n", all.len()),
+            all => format!("Silenced hints: {} ({}).\n", all.len(), escape_line(&all.join(", "))),
+        }
     }
 
     /// The constraints that moves and bans have left.

@@ -6,6 +6,7 @@ use admin::source::{self, CibLocation};
 use base::CrmExit;
 use cli::{Command, Parsed, flag, operand, value};
 use plans::commit::Written;
+use plans::comparison::{Comparison, Reader};
 use plans::jobs::Watch;
 use plans::trial::{self, Limits, Verdict};
 use plans::{ChangeNumber, Local, NotRunning, Op, Plan, Proposal, declared};
@@ -27,7 +28,8 @@ pub fn command() -> Command {
         )
         .args([
             operand("FILE", "the crm language or XML; - is standard input").required(true),
-            flag("check", ' ', "show the plan, but change nothing"),
+            super::plan_option(),
+            flag("check", ' ', "as --plan, and exit with 2 if there is a difference"),
             flag("yes", 'y', "do not ask"),
             flag("prune", ' ', "also remove the objects and options that the file lacks"),
             flag("no-stop", ' ', "refuse a plan that leaves a running service stopped"),
@@ -35,12 +37,12 @@ pub fn command() -> Command {
             value("secrets", ' ', "FILE", "lines NAME=VALUE for ${secret:NAME} (default: the environment)"),
             value("settle", ' ', "TIME", "how long the services must keep running (default: one monitor, at least 5s)"),
             value("timeout", ' ', "TIME", "when to judge a cluster that is still busy (default 10min)"),
-            flag("force", ' ', "commit despite an invalid value, a missing agent, or broken fencing; overwrite what agents wrote"),
+            flag("force", ' ', "commit despite an invalid value, a missing agent or harm to fencing or a node; overwrite what agents wrote"),
             cli::json(),
         ])
         .after_help(
-            "Exit status: 0 the cluster is equal to the file, 1 an error or a service does not run,\n\
-             2 --check has found a difference.",
+            "Exit status: 0 the cluster is equal to the file, 1 an error, a failed action or a service\n\
+             that does not run, 2 --check has found a difference.",
         )
 }
 
@@ -64,6 +66,7 @@ struct Report {
     reverted_because: Vec<NotRunning>,
     not_running: Vec<NotRunning>,
     is_busy: bool,
+    comparison: Comparison,
 }
 
 pub fn main(location: &CibLocation, args: &[String]) -> i32 {
@@ -78,17 +81,26 @@ pub fn main(location: &CibLocation, args: &[String]) -> i32 {
                 "at_rest": report.change.map(|_| result.is_ok() && !report.is_busy),
                 "reverted_because": report.reverted_because,
                 "not_running": report.not_running,
+                "failures": report.comparison.failures,
+                "differences": report.comparison.differences,
                 "plan": report.plan,
                 "error": result.as_ref().err().map(|it| &it.message),
             });
             print_best_effort(&format!("{document}\n"));
         }
         result.map(|()| match report.end {
-            End::Differs => DRIFT,
+            End::Differs if parsed.has("check") => DRIFT,
             End::Reverted | End::Replaced => CrmExit::Error.code(),
-            _ => i32::from(report.is_busy || !report.not_running.is_empty()),
+            _ => {
+                let has_failed = !report.comparison.failures.is_empty();
+                i32::from(report.is_busy || has_failed || !report.not_running.is_empty())
+            }
         })
     })
+}
+
+fn is_plan(parsed: &Parsed) -> bool {
+    parsed.has("plan") || parsed.has("check")
 }
 
 fn apply(location: &CibLocation, parsed: &Parsed, report: &mut Report) -> Result<(), Fail> {
@@ -99,7 +111,7 @@ fn apply(location: &CibLocation, parsed: &Parsed, report: &mut Report) -> Result
         covers_monitors: !parsed.has("settle"),
     };
     let host = Local(location.clone());
-    if !parsed.has("check") && !parsed.has("keep") {
+    if !is_plan(parsed) && !parsed.has("keep") {
         super::await_join(location, &mut console)?;
     }
     let mut proposal = propose(&host, parsed)?;
@@ -110,13 +122,10 @@ fn apply(location: &CibLocation, parsed: &Parsed, report: &mut Report) -> Result
         return Ok(());
     }
     console.plan(&proposal.plan);
-    if parsed.has("no-stop") && !proposal.stopped().is_empty() {
-        return Err(failed(format!(
-            "nothing was changed, because the plan stops {}. Correct the file, or repeat without --no-stop",
-            proposal.stopped().join(", ")
-        )));
+    if parsed.has("no-stop") {
+        super::require_no_stop(&proposal.stopped, "Correct the file, or repeat")?;
     }
-    if parsed.has("check") {
+    if is_plan(parsed) {
         report.end = End::Differs;
         return Ok(());
     }
@@ -125,15 +134,20 @@ fn apply(location: &CibLocation, parsed: &Parsed, report: &mut Report) -> Result
     }
     let is_live = location.file.is_none() && location.shadow.is_none();
     proposal.trial = (is_live && !parsed.has("keep")).then_some(limits);
+    let reader = is_live.then(|| Reader::begin(location, proposal.announced.clone()));
     let Written { number, deletion } =
         plans::commit::write(&host, read_cib(location)?.into(), &proposal)?;
     report.change = number;
     report.change.iter().for_each(|it| console.line(&format!("Committed as change {it}.")));
     if let Some(deletion) = deletion {
-        deletion.follow(&mut Watch::open(location)?, &mut |what| console.waiting(what))?;
+        let deleted =
+            deletion.follow(&mut Watch::open(location)?, &mut |what| console.waiting(what));
+        if let (Err(error), Some(reader)) = (deleted, &reader) {
+            return console.conclude(reader, Err(error.into()));
+        }
     }
     report.end = End::Applied;
-    if is_live {
+    if let Some(reader) = reader {
         let failure =
             follow(location, &proposal, limits, &mut console, report).map_err(|error| {
                 let rest = match proposal.trial {
@@ -146,7 +160,12 @@ fn apply(location: &CibLocation, parsed: &Parsed, report: &mut Report) -> Result
             })?;
         if let Some(why) = failure {
             report.end = End::Error;
-            return Err(failed(why));
+            return console.conclude(&reader, Err(failed(why)));
+        }
+        report.comparison = reader.compare();
+        if report.end == End::Reverted {
+            // They are the actions of the revert.
+            report.comparison.differences.clear();
         }
     }
     report.print(&console);
@@ -157,7 +176,7 @@ fn propose(host: &Local, parsed: &Parsed) -> Result<Proposal, Fail> {
     let ((op, mut warnings), force) = (operation(parsed)?, parsed.has("force").into());
     let mut proposal = plans::propose(host, &read_cib(&host.0)?, vec![op], force, &|| false)?;
     // `--check` must change nothing, which an unknown agent does not promise.
-    if host.0.is_local() && !parsed.has("check") && proposal.changes_configuration() {
+    if host.0.is_local() && !is_plan(parsed) && proposal.changes_configuration() {
         let node = admin::nodes::local_name().unwrap_or_else(|_| base::paths::host_name());
         warnings.extend(plans::validate::with_agents(host, &proposal, &node)?);
     }
@@ -242,6 +261,7 @@ impl Report {
         let lines = |all: &[NotRunning]| {
             Vec::from_iter(all.iter().map(|it| format!("{}: {}", it.resource, it.why)))
         };
+        console.section("Failed actions", console.differences(self.comparison.clone()));
         console.section("The change stopped these services", lines(&self.reverted_because));
         console.section("Not running now", lines(&self.not_running));
         if self.is_busy {
@@ -253,6 +273,9 @@ impl Report {
                 "The change was reverted; `quorate status` shows what is left to do."
             }
             (End::Replaced, _) => trial::REPLACED,
+            (_, true) if !self.comparison.failures.is_empty() => {
+                "The change is applied, but an action has failed; `quorate status` shows what to do."
+            }
             (_, true) => "The change is applied.",
             (_, false) => "The change stays in place; `quorate undo` reverts it.",
         });

@@ -10,7 +10,7 @@ use plans::jobs::Step;
 use plans::relocation::Relocation;
 use plans::trial::Trial;
 use plans::unit_tasks::UnitTasks;
-use plans::{Seen, turns};
+use plans::{Seen, Summary, refusal, turns};
 use status::incident::span;
 use status::job_summary::JobSummary;
 use status::jobs::{self, Job, PREFIX};
@@ -26,6 +26,7 @@ pub fn command() -> Command {
     let cancel = cli::command("cancel", "end a job, and undo what it has begun").args([
         operand("ID", "the job (default: the only one)"),
         flag("force", ' ', "also if a node is absent or at work, or the job is unreadable"),
+        super::plan_option(),
     ]);
     cli::command("jobs", "list the planned work in progress, or cancel it")
         .arg(cli::json())
@@ -71,6 +72,9 @@ pub fn main(location: &CibLocation, args: &[String]) -> i32 {
         }
         let (job, console) = (select(&all, parsed)?, Console::new(parsed));
         let is_forced = parsed.has("force");
+        if parsed.has("plan") {
+            return show_cancel(location, job, of_nodes.as_ref() == Some(job), parsed).map(|()| 0);
+        }
         console.line(&match of_nodes.as_ref() == Some(job) {
             true => member::cancel(&job.id, is_forced, &|text| console.line(text))
                 .map_err(|error| failed(error.to_string()))?,
@@ -109,6 +113,36 @@ fn select<'a>(all: &'a [JobSummary], parsed: &Parsed) -> Result<&'a JobSummary, 
     }
 }
 
+/// Prints what `cancel` would do.
+fn show_cancel(
+    location: &CibLocation,
+    job: &JobSummary,
+    is_on_all_nodes: bool,
+    parsed: &Parsed,
+) -> Result<(), Fail> {
+    let console = Console::new(parsed);
+    let change =
+        format!("cancel job {} ({}), and undo its steps where possible", job.id, job.title);
+    if is_on_all_nodes {
+        console.section("Changes", [change]);
+        return Ok(());
+    }
+    let seen = super::watch(location)?.seen;
+    let (step, _) = undoing(&seen, &job.id, parsed.has("force"))?;
+    let summary = checked(&seen, &step, parsed.has("force"))?;
+    console.section("Changes", [change]);
+    summary.iter().for_each(|it| console.summary(it));
+    Ok(())
+}
+
+/// What the cluster does after the step. Fails if the command must refuse that.
+fn checked(seen: &Seen, step: &Step, is_forced: bool) -> Result<Option<Summary>, Fail> {
+    let Step::Change(_, cib) = step else { return Ok(None) };
+    let predicted = seen.predict(cib, &[], &admin::secrets::of(&[&seen.cib, cib]));
+    refusal::require_none(&predicted.harms, is_forced.into())?;
+    Ok(Some(predicted.summary))
+}
+
 /// Cancels a job in the CIB, and returns what has happened.
 fn cancel(location: &CibLocation, job: &JobSummary, is_forced: bool) -> Result<String, Fail> {
     let mut watch = super::watch(location)?;
@@ -126,7 +160,9 @@ fn cancel(location: &CibLocation, job: &JobSummary, is_forced: bool) -> Result<S
         if !jobs::summaries(&seen.cib, seen.now).iter().any(is_same) {
             return Err(failed("the job has ended by itself; nothing was changed"));
         }
-        match undoing(seen, &job.id, is_forced)? {
+        let (step, result) = undoing(seen, &job.id, is_forced)?;
+        checked(seen, &step, is_forced)?;
+        match (step, result) {
             (Step::Change(_, cib), _) if !watch.write(&cib)? => watch.update()?,
             (_, result) => return Ok(result),
         }

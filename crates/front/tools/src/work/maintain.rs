@@ -25,6 +25,7 @@ pub fn command() -> Command {
             flag("release", ' ', "only end the turn of the node that has it").conflicts_with_all(["COMMAND", "reboot"]),
         ])
         .args(turn::waiting_options())
+        .arg(super::plan_option())
         .after_help("Exit status: 0 the node is back or reboots, 1 the work has failed or has not begun.")
 }
 
@@ -44,16 +45,25 @@ pub fn main(location: &CibLocation, args: &[String]) -> i32 {
         })?;
         let mut work = Work::new(location, parsed, None, Holder::Command { process, reboots })?;
         if parsed.has("release") {
-            return work.release().map(|()| 0);
+            return work.release(parsed.has("plan")).map(|()| 0);
         }
         if reboots {
             check_reboot(&work)?;
         }
-        work.drain()?;
+        if parsed.has("plan") {
+            work.show_drain()?;
+            let run = parsed.rest.first().map(|program| format!("run {program}"));
+            let rest =
+                reboots.then(|| "reboot".into()).into_iter().chain(["end its standby".into()]);
+            work.console.section("Then this node will", run.into_iter().chain(rest));
+            return Ok(0);
+        }
+        drain(&mut work)?;
         perform(&mut work, &parsed.rest)?;
         work.report(None)?;
         if !reboots {
-            return work.wait_for_return().map(|()| 0);
+            let returned = work.wait_for_return();
+            return work.conclude(returned).map(|()| 0);
         }
         work.wait_during(&Stage::Working)?;
         perform(&mut work, &["systemctl".into(), "reboot".into()])?;
@@ -61,6 +71,20 @@ pub fn main(location: &CibLocation, args: &[String]) -> i32 {
             .line("The node reboots. `quorate status` on another node shows when it is back.");
         Ok(0)
     })
+}
+
+/// If an action of the drain fails, the next node's drain would fail in the same way.
+fn drain(work: &mut Work) -> Result<(), Fail> {
+    let drained = work.drain();
+    if drained.is_err() {
+        return work.conclude(drained);
+    }
+    let failures = work.failures();
+    if failures.is_empty() {
+        return Ok(());
+    }
+    let fail = give_up(work, "an action of the drain has failed, so the work has not begun");
+    Err(failed(format!("{}.\n{}", fail.message, failures.join("\n"))))
 }
 
 /// Rejects a reboot after which the turn would not end.
@@ -94,14 +118,19 @@ fn perform(work: &mut Work, words: &[String]) -> Result<(), Fail> {
         }
         Err(error) => error.to_string(),
     };
-    let recorded = work.report(Some(&why));
+    Err(give_up(work, &why))
+}
+
+/// Records the failure in the turn. `why` is a clause.
+fn give_up(work: &mut Work, why: &str) -> Fail {
+    let recorded = work.report(Some(why));
     let is_in_standby = work.node().is_some_and(|it| it.standby);
     let state = if is_in_standby { "stays in standby" } else { "is online again" };
-    Err(failed(match recorded {
+    failed(match recorded {
         Ok(()) => format!(
             "{why}. This node {state} and keeps the turn, so no other node starts. Repeat \
              the command, or run `quorate undrain`"
         ),
         Err(fail) => format!("{why}, and {}", fail.message),
-    }))
+    })
 }

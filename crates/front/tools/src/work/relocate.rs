@@ -2,12 +2,14 @@
 
 use admin::source::CibLocation;
 use cli::{Command, flag, operand};
+use plans::comparison::Reader;
 use plans::relocation::Relocation;
-use plans::{Local, Op, Seen};
+use plans::{Local, Op, Plan, Seen};
 use status::jobs::Job;
 use status::model::{Location, Resource, ResourceRole, ResourceState};
 
 use super::{Console, failed, read_cib};
+use crate::output::Fail;
 
 /// How long to follow the cluster after the constraint is removed.
 const AFTERWARDS_S: u32 = 600;
@@ -21,8 +23,9 @@ pub fn command() -> Command {
         .args([
             operand("RESOURCE", "the resource").required(true),
             operand("NODE", "its new node (default: the best other one)"),
-            flag("check", ' ', "show the plan, but change nothing"),
-            flag("force", ' ', "move it although the node is not ready"),
+            super::plan_option(),
+            flag("check", ' ', "the same as --plan"),
+            flag("force", ' ', "move it although the node is not ready, or another service would stop"),
         ])
 }
 
@@ -38,7 +41,8 @@ pub fn main(location: &CibLocation, args: &[String]) -> i32 {
         let (mut console, host) = (Console::new(parsed), Local(location.clone()));
         let resource = parsed.rest.first().cloned().unwrap_or_default();
         let op = Op::Relocate { resource: resource.clone(), to: parsed.rest.get(1).cloned() };
-        if !parsed.has("check") {
+        let is_plan = parsed.has("plan") || parsed.has("check");
+        if !is_plan {
             super::await_join(location, &mut console)?;
         }
         let seen = Seen::new(read_cib(location)?, None, &Default::default());
@@ -51,43 +55,56 @@ pub fn main(location: &CibLocation, args: &[String]) -> i32 {
         let proposal =
             plans::propose(&host, &seen.cib, vec![op], parsed.has("force").into(), &|| false)?;
         let plan = &proposal.plan;
-        let stopped =
-            plan.not_running.iter().map(|it| format!("{} would stop: {}", it.resource, it.why));
+        // Not even a forced move may stop the resource that it moves.
+        let element =
+            seen.cib.at(&["configuration", "resources"]).and_then(|it| it.find_id(&resource));
+        let is_own =
+            |id: &str| id == resource || element.is_some_and(|it| it.find_id(id).is_some());
+        let stopped = plan.in_the_end.iter().filter(|it| it.to.is_empty() && is_own(&it.resource));
+        let stopped = stopped.map(|it| format!("{} would stop.", it.resource));
         let reasons: Vec<String> = plan.unmet.iter().cloned().chain(stopped).collect();
         if !reasons.is_empty() {
             return Err(failed(format!("nothing was changed. {}", reasons.join("\n"))));
         }
         console.plan(plan);
-        if parsed.has("check") {
+        if is_plan {
             return Ok(0);
         }
-        let mut watch = super::watch(location)?;
-        plans::commit::write(&host, watch.seen.cib.clone().into(), &proposal)?;
-        watch = super::watch(location)?;
-        while let Some(job) = Relocation::of(&watch.seen.cib)? {
-            watch.perform(job.next(&watch.seen), &mut |what| console.waiting(what))?;
-            watch.update()?;
-        }
-        watch.until_idle(AFTERWARDS_S, &mut |what| console.waiting(what))?;
-        let mut problems = Vec::new();
-        for outcome in &plan.in_the_end {
-            let Some(service) = watch.seen.model.resource(&outcome.resource) else { continue };
-            let is_reached = |to: &Location| {
-                let is_promoted = |role| role == ResourceRole::Promoted;
-                (service.instances.iter())
-                    .any(|it| it.node == to.node && is_promoted(it.role) == is_promoted(to.role))
-            };
-            let promoted = outcome.to.iter().find(|it| it.role == ResourceRole::Promoted);
-            let Some(place) = promoted.or(outcome.to.first()) else { continue };
-            let verb = if promoted.is_some() { "is promoted" } else { "runs" };
-            match outcome.to.iter().find(|to| !is_reached(to)) {
-                None => console.line(&format!("{} {verb} on {}.", service.id, place.node)),
-                Some(to) => {
-                    let why = watch.seen.explain(service).why;
-                    problems.push(format!("{} has not arrived on {}. {why}", service.id, to.node));
-                }
+        let cib = super::watch(location)?.seen.cib;
+        let reader = Reader::begin(location, proposal.announced.clone());
+        plans::commit::write(&host, cib.into(), &proposal)?;
+        let arrived = follow(location, plan, &mut console);
+        console.conclude(&reader, arrived).map(|()| 0)
+    })
+}
+
+fn follow(location: &CibLocation, plan: &Plan, console: &mut Console) -> Result<(), Fail> {
+    let mut watch = super::watch(location)?;
+    while let Some(job) = Relocation::of(&watch.seen.cib)? {
+        watch.perform(job.next(&watch.seen), &mut |what| console.waiting(what))?;
+        watch.update()?;
+    }
+    watch.until_idle(AFTERWARDS_S, &mut |what| console.waiting(what))?;
+    let mut problems = Vec::new();
+    for outcome in &plan.in_the_end {
+        let Some(service) = watch.seen.model.resource(&outcome.resource) else { continue };
+        let is_reached = |to: &Location| {
+            let is_promoted = |role| role == ResourceRole::Promoted;
+            (service.instances.iter())
+                .any(|it| it.node == to.node && is_promoted(it.role) == is_promoted(to.role))
+        };
+        let promoted = outcome.to.iter().find(|it| it.role == ResourceRole::Promoted);
+        let Some(place) = promoted.or(outcome.to.first()) else { continue };
+        let verb = if promoted.is_some() { "is promoted" } else { "runs" };
+        match promoted.into_iter().chain(&outcome.to).find(|to| !is_reached(to)) {
+            None => console.line(&format!("{} {verb} on {}.", service.id, place.node)),
+            Some(to) => {
+                let why = watch.seen.explain(service).why;
+                let is_promotion = to.role == ResourceRole::Promoted;
+                let what = if is_promotion { "is not promoted" } else { "has not arrived" };
+                problems.push(format!("{} {what} on {}. {why}", service.id, to.node));
             }
         }
-        if problems.is_empty() { Ok(0) } else { Err(failed(problems.join("\n"))) }
-    })
+    }
+    if problems.is_empty() { Ok(()) } else { Err(failed(problems.join("\n"))) }
 }

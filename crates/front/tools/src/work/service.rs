@@ -45,13 +45,10 @@ fn parts() -> [Arg; 7] {
 
 pub fn command() -> Command {
     let changing = |name, about, own: &[Arg]| {
-        cli::command(name, about).arg(operand("NAME", "the service").required(true)).args(own).args(
-            [
-                flag("plan", ' ', "show the plan, but change nothing"),
-                flag("yes", 'y', "do not ask"),
-                cli::json(),
-            ],
-        )
+        cli::command(name, about)
+            .arg(operand("NAME", "the service").required(true))
+            .args(own)
+            .args([super::plan_option(), flag("yes", 'y', "do not ask"), cli::json()])
     };
     let of_test = [
         flag("fence", ' ', "also fence the active node"),

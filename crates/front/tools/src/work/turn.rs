@@ -6,9 +6,10 @@ use std::time::{Duration, Instant};
 
 use admin::source::CibLocation;
 use cli::{Arg, Parsed, flag, value};
+use plans::comparison::Reader;
 use plans::jobs::{Step, Watch};
 use plans::turns::{self, Answer, Here, Request};
-use plans::{ErrorKind, Host, Local, Seen};
+use plans::{ErrorKind, Host, Local, Op, Prediction, Seen, Summary, refusal};
 use status::jobs::Job;
 use status::model::NodeKind;
 use status::readiness::Readiness;
@@ -40,6 +41,8 @@ enum Then {
     Wait(String),
     /// Ends the step if this CIB can be written.
     Write(Element),
+    /// Like `Write`, for a CIB that begins or ends the standby.
+    Commit(Element, Box<Summary>),
     Repeat,
     End,
 }
@@ -52,6 +55,8 @@ pub(super) struct Work {
     local: String,
     request: Request,
     wait_s: u32,
+    /// For the latest change of the node's standby, until it is compared.
+    reader: Option<Reader>,
 }
 
 impl Work {
@@ -74,15 +79,15 @@ impl Work {
         if model.node(&node).is_none() {
             return Err(plans::Error::unknown("node", &node, model.node_names()).into());
         }
-        let votes = model.node(&node).and_then(|it| admin::problems::votes_of(it.id?)).unwrap_or(1);
         let (owner, is_forced) = (Local(location.clone()).owner(), parsed.has("force"));
         Ok(Work {
             location: location.clone(),
             watch,
             console: Console::new(parsed),
             local: local.unwrap_or_default(),
-            request: Request { node, holder, owner, timeout_s, votes, is_forced },
+            request: Request { node, holder, owner, timeout_s, is_forced },
             wait_s,
+            reader: None,
         })
     }
 
@@ -105,12 +110,42 @@ impl Work {
         };
         let is_own = turn.node == self.request.node && turn.stage == Stage::Working;
         let notes = if is_own { turns::notes(seen, &cib) } else { Vec::new() };
-        match self.watch.write(&cib) {
+        let ends_standby = is_own
+            && Turn::of(&cib).is_ok_and(|it| it.is_some_and(|it| it.stage == Stage::Returning));
+        let written = match ends_standby.then(|| predict(seen, &cib, &[]).summary) {
+            Some(summary) => self.commit(&cib, &summary),
+            None => self.watch.write(&cib),
+        };
+        match written {
             Ok(true) => notes.iter().for_each(|note| self.console.line(note)),
             Ok(false) => {}
             Err(error) => return Some(left(error)),
         }
         None
+    }
+
+    /// Writes `cib`, and shows its plan. Returns false if the CIB has changed since.
+    fn commit(&mut self, cib: &Element, summary: &Summary) -> Result<bool, plans::Error> {
+        let reader = Reader::begin(&self.location, summary.announced());
+        let is_written = self.watch.write(cib)?;
+        if is_written {
+            self.console.summary(summary);
+            self.reader = Some(reader);
+        }
+        Ok(is_written)
+    }
+
+    /// Prints how the cluster has differed from the latest plan, and returns the failed actions.
+    pub fn failures(&mut self) -> Vec<String> {
+        self.reader.take().map(|it| self.console.differences(it.compare())).unwrap_or_default()
+    }
+
+    /// Like [`failures`](Self::failures), for the end of the command.
+    pub fn conclude(&mut self, result: Result<(), Fail>) -> Result<(), Fail> {
+        match self.reader.take() {
+            Some(reader) => self.console.conclude(&reader, result),
+            None => result,
+        }
     }
 
     /// Repeats `step` for up to `limit_s`, with what the turn waits for. An update may restart the
@@ -137,21 +172,26 @@ impl Work {
                     Then::Wait("the cluster to run on this node".into())
                 }
             };
-            match then {
+            let written = match then {
                 Then::End => return Ok(()),
-                Then::Repeat => {}
-                Then::Write(cib) => match self.watch.write(&cib) {
-                    Ok(true) => return Ok(()),
-                    Err(error) if error.kind != ErrorKind::Unreachable => return Err(error.into()),
-                    _ => {}
-                },
+                Then::Repeat => continue,
+                Then::Write(cib) => self.watch.write(&cib),
+                Then::Commit(cib, summary) => self.commit(&cib, &summary),
                 Then::Wait(what) if began.elapsed().as_secs() > limit_s.into() => {
                     let what = what.trim_end_matches('.');
                     return Err(failed(format!(
                         "timed out after {limit_s} s of waiting for {what}. `quorate status` shows what to do"
                     )));
                 }
-                Then::Wait(what) => self.console.waiting(&what),
+                Then::Wait(what) => {
+                    self.console.waiting(&what);
+                    continue;
+                }
+            };
+            match written {
+                Ok(true) => return Ok(()),
+                Err(error) if error.kind != ErrorKind::Unreachable => return Err(error.into()),
+                _ => {}
             }
         }
     }
@@ -161,10 +201,9 @@ impl Work {
         let request = self.request.clone();
         let (node, mut free_since, mut warnings) = (&request.node, None, Vec::new());
         let (began, wait_s) = (Instant::now(), self.wait_s);
-        let reboots = matches!(request.holder, Holder::Command { reboots: true, .. });
         let (host, mut checked) = (Local(self.location.clone()), None::<(Instant, Readiness)>);
         self.repeat(wait_s, |seen, _| {
-            let cib = match turns::ask(seen, &request)? {
+            let mut cib = match turns::ask(seen, &request)? {
                 Answer::Take(cib) => cib,
                 Answer::Wait(what) => {
                     (free_since, checked) = (None, None);
@@ -186,18 +225,58 @@ impl Work {
                 checked = Some((Instant::now(), readiness));
                 return Ok(Then::Repeat);
             };
-            let found = turns::unready(seen, node, reboots, readiness.clone());
-            if !request.is_forced {
-                plans::arrivals::require_ready(&found)?;
-            }
-            warnings = [turns::warnings(seen, node), status::problems::texts(&found)].concat();
-            Ok(Then::Write(cib))
+            keep_defaults_if_denied(&seen.cib, &mut cib);
+            warnings = drain_warnings(seen, &cib, &request, readiness.clone())?;
+            let summary = predict(seen, &cib, &[]).summary;
+            Ok(Then::Commit(cib, summary.into()))
         })?;
         self.console.line(&format!("{node} has the turn."));
         self.console.section("Warnings", warnings);
         self.wait_during(&Stage::Draining)?;
         self.console.line(&format!("{node} is drained."));
         Ok(())
+    }
+
+    /// Prints the plan of the drain. Fails if the drain would not begin now.
+    pub fn show_drain(&mut self) -> Result<(), Fail> {
+        let (seen, request) = (&self.watch.seen, &self.request);
+        let answer = match seen.can_decide() {
+            true => turns::ask(seen, request)?,
+            false => Answer::Wait(seen.activity()),
+        };
+        let cib = match answer {
+            Answer::Take(cib) => cib,
+            Answer::Wait(what) => return Err(would_wait(&what)),
+        };
+        let readiness = Local(self.location.clone()).readiness(true);
+        let warnings = drain_warnings(seen, &cib, request, readiness)?;
+        self.console.section("Changes", [format!("{} goes into standby", request.node)]);
+        self.console.summary(&predict(seen, &cib, &[]).summary);
+        self.console.section("Warnings", warnings);
+        Ok(())
+    }
+
+    /// Prints the plan of `undrain`. Fails if the standby would not end now.
+    pub fn show_undrain(&mut self) -> Result<(), Fail> {
+        let (seen, node) = (&self.watch.seen, &self.request.node);
+        match end_of_standby(seen, &self.request)? {
+            Then::Commit(cib, summary) => {
+                let is_on = self.node().is_some_and(|it| it.standby);
+                self.console
+                    .section("Changes", is_on.then(|| format!("the standby of {node} ends")));
+                self.console.summary(&summary);
+                self.console.section("Warnings", turns::notes(seen, &cib));
+                if !is_on {
+                    self.console.line(&format!("{node} is not in standby."));
+                }
+                if Turn::of(&seen.cib)?.is_some_and(|it| it.node == *node) {
+                    self.console.line(&format!("The turn ends when {node} is healthy again."));
+                }
+                Ok(())
+            }
+            Then::Wait(what) => Err(would_wait(&what)),
+            Then::Write(_) | Then::Repeat | Then::End => Ok(()),
+        }
     }
 
     /// Waits until the command's turn has reached the next stage.
@@ -227,18 +306,13 @@ impl Work {
 
     /// Ends the standby, and waits for the end of the turn.
     pub fn undrain(&mut self) -> Result<(), Fail> {
-        let Request { node, timeout_s, is_forced, .. } = self.request.clone();
-        let mut notes = Vec::new();
-        self.repeat(timeout_s, |seen, _| {
-            // A remote node cannot join by itself.
-            let is_remote = seen.model.node(&node).is_some_and(|it| it.kind == NodeKind::Remote);
-            if !is_remote && !turns::is_online(seen, &node) {
-                return Ok(Then::Wait(format!("{node} to join the cluster")));
+        let (request, mut notes) = (self.request.clone(), Vec::new());
+        self.repeat(request.timeout_s, |seen, _| {
+            let then = end_of_standby(seen, &request)?;
+            if let Then::Commit(cib, _) = &then {
+                notes = turns::notes(seen, cib);
             }
-            let mut cib = turns::undrain(seen, &node, is_forced)?;
-            keep_defaults_if_denied(&seen.cib, &mut cib);
-            notes = turns::notes(seen, &cib);
-            Ok(Then::Write(cib))
+            Ok(then)
         })?;
         notes.iter().for_each(|note| self.console.line(note));
         self.wait_for_return()
@@ -269,7 +343,17 @@ impl Work {
     }
 
     /// Ends the turn of any node, and changes nothing else.
-    pub fn release(&mut self) -> Result<(), Fail> {
+    pub fn release(&mut self, is_plan: bool) -> Result<(), Fail> {
+        if is_plan {
+            self.console.line(&match Turn::of(&self.watch.seen.cib) {
+                Ok(Some(turn)) => {
+                    format!("The turn of {} would end, but not its standby.", turn.node)
+                }
+                Ok(None) => "No node has the turn.".into(),
+                Err(_) => "The unreadable turn would end.".into(),
+            });
+            return Ok(());
+        }
         let mut turn = Ok(None);
         self.repeat(self.request.timeout_s, |seen, _| {
             let mut cib = seen.cib.clone();
@@ -290,7 +374,53 @@ impl Work {
     }
 }
 
-/// A role may end a standby without the right to add the default stickiness.
+fn predict(seen: &Seen, cib: &Element, ops: &[Op]) -> Prediction {
+    seen.predict(cib, ops, &admin::secrets::of(&[&seen.cib]))
+}
+
+fn would_wait(what: &str) -> Fail {
+    failed(format!("the command would wait for {}", what.trim_end_matches('.')))
+}
+
+/// `cib` begins the drain. Fails if a node is not ready for it.
+fn drain_warnings(
+    seen: &Seen,
+    cib: &Element,
+    request: &Request,
+    readiness: Readiness,
+) -> Result<Vec<String>, Fail> {
+    let node = &request.node;
+    let reboots = matches!(request.holder, Holder::Command { reboots: true, .. });
+    let found = turns::unready(seen, node, reboots, readiness);
+    if !request.is_forced {
+        plans::arrivals::require_ready(&found)?;
+    }
+    let forced = request.is_forced.then(|| turns::obstacle(seen, node)).flatten();
+    let all = [
+        Vec::from_iter(forced.map(|it| it.reason)),
+        turns::warnings(seen, node),
+        Vec::from_iter(turns::stickiness_note(&seen.cib, cib)),
+        status::problems::texts(&found),
+    ];
+    Ok(all.concat())
+}
+
+/// The step with which `undrain` begins.
+fn end_of_standby(seen: &Seen, request: &Request) -> Result<Then, Fail> {
+    let node = request.node.clone();
+    // A remote node cannot join by itself.
+    let is_remote = seen.model.node(&node).is_some_and(|it| it.kind == NodeKind::Remote);
+    if !is_remote && !turns::is_online(seen, &node) {
+        return Ok(Then::Wait(format!("{node} to join the cluster")));
+    }
+    let mut cib = turns::undrain(seen, &node, request.is_forced)?;
+    keep_defaults_if_denied(&seen.cib, &mut cib);
+    let Prediction { summary, harms, .. } = predict(seen, &cib, &[Op::Undrain { node }]);
+    refusal::require_none(&harms, request.is_forced.into())?;
+    Ok(Then::Commit(cib, summary.into()))
+}
+
+/// A role may begin or end a standby without the right to add the default stickiness.
 pub(super) fn keep_defaults_if_denied(old: &Element, new: &mut Element) {
     let user = admin::source::own_user();
     let groups = || pacemaker_client::account::groups_of_user(&user);

@@ -65,7 +65,7 @@ pub(super) async fn whatif(
         quorum: quorum.transpose()?,
         ticket_grant: query.list("ticket_grant"),
         ticket_revoke: query.list("ticket_revoke"),
-        configuration: None,
+        ..Events::default()
     };
     // An unknown node or resource comes from the query, not the path, so the status is 400, not
     // 404.

@@ -137,23 +137,9 @@ pub fn add(
     by: &str,
     user: Option<&str>,
 ) -> Result<IssuedToken, AuthError> {
-    token::check_name(&new.name)?;
-    let now = Timestamp::now();
-    let expires_at = Some(new.lifetime)
-        .filter(|lifetime| (Duration::from_secs(1)..=LIFETIME_MAX).contains(lifetime))
-        .and_then(|lifetime| now.checked_add(lifetime).ok())
-        .and_then(|end| Timestamp::from_second(end.as_second()).ok())
-        .ok_or_else(|| AuthError::Invalid("Invalid lifetime: use 1 s to 366 days.".into()))?;
-    let cib = read_cib()?;
-    let (valid, expired): (Vec<_>, Vec<_>) =
-        entries(&cib).partition(|(_, info)| now < info.expires_at);
-    if valid.iter().any(|(_, info)| info.name == new.name) {
-        return Err(AuthError::TokenExists(new.name.clone()));
-    }
-    if valid.len() >= TOKENS_MAX {
-        let text = format!("The cluster has the maximum of {TOKENS_MAX} tokens; remove one first.");
-        return Err(AuthError::Invalid(text));
-    }
+    let (now, cib) = (Timestamp::now(), read_cib()?);
+    let expires_at = check(new, &cib, now)?;
+    let expired = entries(&cib).filter(|(_, info)| now >= info.expires_at);
     let mut source = open(user)?;
     for (pair, _) in expired {
         write(&mut source, "cib_delete", pair)?;
@@ -192,6 +178,25 @@ pub fn remove(name: &str, user: Option<&str>) -> Result<(), AuthError> {
     let found = entries(&cib).find(|(_, info)| info.name == name);
     let (pair, _) = found.ok_or_else(|| AuthError::UnknownToken(name.to_owned()))?;
     write(&mut open(user)?, "cib_delete", pair)
+}
+
+/// Returns when the new token would expire, if it can be added.
+pub fn check(new: &NewToken, cib: &Element, now: Timestamp) -> Result<Timestamp, AuthError> {
+    token::check_name(&new.name)?;
+    let expires_at = Some(new.lifetime)
+        .filter(|lifetime| (Duration::from_secs(1)..=LIFETIME_MAX).contains(lifetime))
+        .and_then(|lifetime| now.checked_add(lifetime).ok())
+        .and_then(|end| Timestamp::from_second(end.as_second()).ok())
+        .ok_or_else(|| AuthError::Invalid("Invalid lifetime: use 1 s to 366 days.".into()))?;
+    let valid = Vec::from_iter(entries(cib).filter(|(_, info)| now < info.expires_at));
+    if valid.iter().any(|(_, info)| info.name == new.name) {
+        return Err(AuthError::TokenExists(new.name.clone()));
+    }
+    if valid.len() >= TOKENS_MAX {
+        let text = format!("The cluster has the maximum of {TOKENS_MAX} tokens; remove one first.");
+        return Err(AuthError::Invalid(text));
+    }
+    Ok(expires_at)
 }
 
 #[cfg(test)]

@@ -12,6 +12,7 @@ use crate::tls::authority::ClusterSecret;
 
 pub fn command() -> Command {
     let name = || operand("NAME", "the token's name").required(true);
+    let plan = || flag("plan", ' ', "show what would change, but change nothing");
     let add =
         cli::command("add", "create a token and print it once; only root can do this").args([
             name(),
@@ -23,6 +24,7 @@ pub fn command() -> Command {
                 "lifetime in s, min, h, d, w or y (default 90d, at most 366d)",
             ),
             flag("link", ' ', "print a link that logs a browser in; needs --role read"),
+            plan(),
         ]);
     cli::command("token", "create, list and remove tokens for the HTTP API and for wall screens")
         .before_help(
@@ -30,7 +32,7 @@ pub fn command() -> Command {
              `Authorization: Bearer TOKEN`.",
         )
         .subcommand_required(true)
-        .subcommands([add, cli::command("list", "list the tokens").arg(cli::json()), cli::command("remove", "make a token invalid").arg(name())])
+        .subcommands([add, cli::command("list", "list the tokens").arg(cli::json()), cli::command("remove", "make a token invalid").args([name(), plan()])])
         .after_help("Exit status: 0 success, 1 failure, 64 invalid command line.")
 }
 
@@ -57,9 +59,9 @@ fn token(parsed: &Parsed) -> Result<(), Failure> {
         None => Ok(()),
     };
     match parsed.rest.iter().map(String::as_str).collect::<Vec<_>>()[..] {
-        ["add", name] => allow(&["role", "for", "link"]).and_then(|()| add(name, parsed)),
+        ["add", name] => allow(&["role", "for", "link", "plan"]).and_then(|()| add(name, parsed)),
         ["list"] => allow(&["json"]).and_then(|()| list(parsed.has("json"))),
-        ["remove", name] => allow(&[]).and_then(|()| Ok(registry::remove(name, None)?)),
+        ["remove", name] => allow(&["plan"]).and_then(|()| remove(name, parsed)),
         _ => Err(Failure::Usage("expected `add NAME`, `list` or `remove NAME`".into())),
     }
 }
@@ -73,14 +75,31 @@ fn add(name: &str, parsed: &Parsed) -> Result<(), Failure> {
     }
     let lifetime = parse_lifetime(parsed.value("for").unwrap_or(DEFAULT_LIFETIME))?;
     let key = TokenKey::new(&ClusterSecret::read()?.token_key());
+    let new = NewToken { name: name.into(), role, lifetime };
+    if parsed.has("plan") {
+        registry::check(&new, &registry::read_cib()?, Timestamp::now())?;
+        println!("Would add the token {name}.");
+        return Ok(());
+    }
     let uid = rustix::process::geteuid().as_raw();
     let by = account::user_name(uid).unwrap_or_else(|| uid.to_string());
-    let issued = registry::add(&key, &NewToken { name: name.into(), role, lifetime }, &by, None)?;
+    let issued = registry::add(&key, &new, &by, None)?;
     if parsed.has("link") {
         println!("https://{}:{TLS_PORT}/login#token={}", paths::host_name(), issued.token);
     } else {
         println!("{}", issued.token);
     }
+    Ok(())
+}
+
+fn remove(name: &str, parsed: &Parsed) -> Result<(), Failure> {
+    if !parsed.has("plan") {
+        return Ok(registry::remove(name, None)?);
+    }
+    if registry::list(&registry::read_cib()?).iter().all(|it| it.name != name) {
+        return Err(AuthError::UnknownToken(name.to_owned()).into());
+    }
+    println!("Would remove the token {name}.");
     Ok(())
 }
 

@@ -139,6 +139,7 @@ pub fn result(context: Context<'_>, plan: &Plan, commit: &Commit, events: &[Even
                 }
             }
             @for error in &commit.errors { p.error { (sentence(error)) } }
+            @if !commit.differences.is_empty() { div.reason { "Differences from the plan:" ul { @for line in &commit.differences { li { (line) } } } } }
             @for it in &commit.reverted_because { div.reason { (it.resource) " did not run. " @let (why, lines) = split_last_lines(&it.why); (why) (last_lines(&lines)) } }
             @for it in &commit.not_running {
                 div.reason {

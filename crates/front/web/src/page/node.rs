@@ -11,10 +11,10 @@ use super::widgets::{
 };
 use super::{headline, plan, time, url};
 use crate::error::Result;
-use crate::model::{FencingState, Forecast, Node, NodeState, Resource};
+use crate::model::{FencingState, Node, NodeState, Resource, Summary};
 
 /// `forecast` simulates the failure of an online node, or the recovery from a lost one.
-pub fn view(context: Context<'_>, node: &Node, forecast: Option<&Result<Forecast>>) -> View {
+pub fn view(context: Context<'_>, node: &Node, forecast: Option<&Result<Summary>>) -> View {
     let title = state(context, node);
     View::new(context, Tab::Now, &title, |fragments| {
         let head = fragments.add("head", head(context, node, &title));
@@ -97,7 +97,7 @@ fn buttons(context: Context<'_>, node: &Node) -> Markup {
     }
 }
 
-fn failure(node: &Node, forecast: Option<&Result<Forecast>>) -> Markup {
+fn failure(node: &Node, forecast: Option<&Result<Summary>>) -> Markup {
     html! {
         h2 { @if node.state == NodeState::Lost { "Recovery" } @else { "If " (node.name) " failed now" } }
         @match forecast {

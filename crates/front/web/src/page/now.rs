@@ -42,7 +42,10 @@ pub fn view(context: Context<'_>, extras: &Extras<'_>) -> View {
     View::new(context, Tab::Now, &model.status.headline, |fragments| {
         html! {
             (fragments.add("headline", top))
-            (fragments.add("problems", headline::short_list(context, &[others, &model.hints].concat())))
+            (fragments.add("problems", html! {
+                (headline::short_list(context, &[others, &model.hints].concat()))
+                @if !model.status.silenced_hints.is_empty() { p.soft { "Silenced hints: " (model.status.silenced_hints.len()) "." } }
+            }))
             div.now.wide[model.nodes.len() > 4] {
                 section aria-label="Nodes and resources" { (fragments.add("board", board(context))) (fragments.add("jobs", jobs(context))) (fragments.add("moves", moves(context, extras.moves))) }
                 div.aside {

@@ -9,7 +9,7 @@ use std::time::Duration;
 use admin::source::{Call, CibLocation, OpenMode, Source, call};
 use cib::CibVersion;
 use cib::journal::Journal;
-use status::problems::Votes;
+use status::forecast::Voters;
 use status::secrets::Secrets;
 use xml::Element;
 
@@ -124,8 +124,8 @@ impl plans::Host for Request<'_> {
         self.0.catalog().secrets(versions)
     }
 
-    fn votes(&self) -> Option<Votes> {
-        self.0.snapshot().readings.observed.votes
+    fn voters(&self) -> Option<Voters> {
+        self.0.snapshot().readings.voters()
     }
 
     fn may_be_member(&self, node: &str) -> bool {

@@ -7,6 +7,7 @@ use admin::idle::{DcState, Idle};
 use admin::wait_idle::{Dc, POLL_INTERVAL};
 use cib::CibVersion;
 use plans::commit::Written;
+use plans::comparison::{Comparison, Reader};
 use plans::jobs::Watch;
 use plans::trial::{self, Verdict};
 use plans::{Proposal, effects};
@@ -34,7 +35,7 @@ pub(super) async fn run(
     proposal: Arc<Proposal>,
 ) {
     let (who, what) = (caller.clone(), proposal.clone());
-    let Written { number, deletion } =
+    let (Written { number, deletion }, reader) =
         match state.compute(move |state, _| write(state, &who, &what)).await {
             Ok(written) => written,
             Err(error) => {
@@ -66,10 +67,11 @@ pub(super) async fn run(
         took_s: None,
         not_running: Vec::new(),
         errors: entry.plan.unmet.clone(),
+        differences: Vec::new(),
         reverted: false,
         reverted_because: Vec::new(),
     };
-    entry.progress.send_replace(Progress::Committed(commit.clone()));
+    entry.progress.send_replace(Progress::Committed(commit.clone().into()));
     let requests = proposal.effects.clone();
     let on_trial = Some(proposal).filter(|it| it.trial.is_some());
     let (shared, who) = (state.clone(), caller.clone());
@@ -83,7 +85,7 @@ pub(super) async fn run(
     });
     let (failed, version) = performed.await.unwrap_or_else(|error| (Some(error.detail), None));
     commit.errors.extend(failed.map(|text| state.snapshot().secrets.redact(&text)));
-    entry.progress.send_replace(Progress::Committed(commit.clone()));
+    entry.progress.send_replace(Progress::Committed(commit.clone().into()));
     let Some(mut version) = version else { return };
     if let Some(proposal) = on_trial {
         let shared = state.clone();
@@ -119,10 +121,17 @@ pub(super) async fn run(
     }
     commit.at_rest = true;
     commit.took_s = Some(began.elapsed().as_millis() as f64 / 1000.0);
+    let comparison = blocking(move || Ok(reader.map(|it| it.compare()))).await;
+    let Comparison { failures, differences } = comparison.ok().flatten().unwrap_or_default();
+    commit.errors.extend(failures);
     if let Ok(visible) = state.visible(&caller).await {
+        // They may name what the caller's roles hide. After a revert, they are its actions.
+        if visible.is_complete && !commit.reverted {
+            commit.differences = differences;
+        }
         commit.not_running = not_running(&entry.plan, &visible.model);
     }
-    entry.progress.send_replace(Progress::Committed(commit));
+    entry.progress.send_replace(Progress::Committed(commit.into()));
 }
 
 /// Waits until a snapshot has `version`, and the cluster is idle.
@@ -158,13 +167,19 @@ fn reached_version(state: &AppState) -> Result<CibVersion> {
     access::version(&mut source)
 }
 
-fn write(state: &AppState, caller: &Caller, proposal: &Proposal) -> Result<Written> {
+fn write(
+    state: &AppState,
+    caller: &Caller,
+    proposal: &Proposal,
+) -> Result<(Written, Option<Reader>)> {
     // The caller's role may have changed since the plan was made.
     access::require_roles(caller, &proposal.ops)?;
     access::require_live(state)?;
     if proposal.trial.is_some() || status::jobs::differ(&proposal.read, &proposal.wanted) {
         plans::jobs::await_join(&state.backend().cib, JOIN_WAIT, &mut |_| {})?;
     }
+    let location = &state.backend().cib;
+    let reader = location.is_local().then(|| Reader::begin(location, proposal.announced.clone()));
     let written = plans::commit::write(&Request(state, caller), access::current(state)?, proposal);
     match written.map_err(Error::from) {
         Err(mut error) if error.kind == ErrorKind::PlanOutdated => {
@@ -173,7 +188,7 @@ fn write(state: &AppState, caller: &Caller, proposal: &Proposal) -> Result<Writt
                 Some(super::propose(state, caller, ops, force, &Cancelled::default())?);
             Err(error)
         }
-        result => result,
+        result => Ok((result?, reader)),
     }
 }
 

@@ -2,18 +2,19 @@
 
 use std::sync::Arc;
 
-use admin::insight::{self, Report};
+use admin::insight;
 use scheduler::explain::{ActionReport, NodeReport, ResourceReport, Subject};
-use scheduler::survive::Quorum;
-use scheduler::whatif::{self, EventError};
+use scheduler::whatif::EventError;
 use scheduler::{Input, PlanOptions, explain};
 use serde_json::{Value, json};
+use status::forecast::survival::Baseline;
+use status::forecast::{Facts, Forecaster};
 use xml::Element;
 
 use super::configuration::cib_of;
 use crate::auth::Caller;
 use crate::error::{Error, ErrorKind, Result};
-use crate::model::{Forecast, build};
+use crate::model::{Summary, build};
 use crate::snapshot::Visible;
 use crate::state::{AppState, Cancelled};
 
@@ -114,30 +115,32 @@ fn saved_input(state: &AppState, visible: &Visible, name: &str) -> Result<(Arc<E
     Ok((Arc::new(secrets.mask_for_scheduler(&cib)), input))
 }
 
+fn facts(state: &AppState, visible: &Visible) -> Facts {
+    Facts { voters: state.snapshot().readings.voters(), readiness: visible.readiness.clone() }
+}
+
 pub struct WhatIf {
-    pub forecast: Forecast,
+    pub forecast: Summary,
     /// What `quorate whatif --json` prints.
     pub json: Value,
 }
 
 /// Simulates events.
-pub async fn whatif(state: &AppState, caller: &Caller, mut events: Events) -> Result<WhatIf> {
+pub async fn whatif(state: &AppState, caller: &Caller, events: Events) -> Result<WhatIf> {
     let visible = state.visible(caller).await?;
-    state.snapshot().readings.observed.count_votes(&mut events, false);
+    let facts = facts(state, &visible);
     let work = move |_: &AppState, _: &_| {
-        let (original, input) = current_input(&visible)?;
-        let mut cib = original.clone();
+        let (cib, input) = current_input(&visible)?;
         let before = scheduler::status(&cib, input);
         let model = &visible.model;
-        let happens =
-            whatif::apply(&mut cib, &events, &before, input.now).map_err(|it| match it {
-                EventError::NoNode(name) => Error::unknown("node", &name, model.node_names()),
-                EventError::NoResource(id) => Error::unknown("resource", &id, model.resource_ids()),
-                other => Error::invalid("resource_fail", other.to_string()),
-            })?;
-        let report =
-            Report::whatif(happens, &before, &cib, input, &[], (*visible.readiness).clone());
-        Ok(WhatIf { forecast: Forecast::of(&report, &original), json: report.json() })
+        let forecaster = Forecaster::new(&before, input, &facts);
+        let mut forecast = forecaster.predict(&cib, &events).map_err(|it| match it {
+            EventError::NoNode(name) => Error::unknown("node", &name, model.node_names()),
+            EventError::NoResource(id) => Error::unknown("resource", &id, model.resource_ids()),
+            other => Error::invalid("resource_fail", other.to_string()),
+        })?;
+        forecaster.add_earlier_outages(&mut forecast);
+        Ok(WhatIf { forecast: Summary::of(&forecast, &cib), json: insight::whatif_json(&forecast) })
     };
     state.compute(work).await
 }
@@ -145,19 +148,13 @@ pub async fn whatif(state: &AppState, caller: &Caller, mut events: Events) -> Re
 /// What `quorate survive --json` prints. `Readings::survival` has the result for one failure.
 pub async fn survive(state: &AppState, caller: &Caller, failures: usize) -> Result<Value> {
     let visible = state.visible(caller).await?;
-    let spare = state.snapshot().readings.observed.spare_nodes(false);
-    let quorum = spare.map_or(Quorum::Count, |spare| Quorum::Spare(spare.unwrap_or(0)));
+    let facts = facts(state, &visible);
     let work = move |_: &AppState, cancelled: &Cancelled| {
         let (cib, input) = current_input(&visible)?;
-        let baseline = status::survival::baseline(&cib, input, quorum, &visible.readiness);
-        let simulator = baseline.simulator();
-        let mut verdicts = Vec::new();
-        for set in baseline.sets(failures) {
-            if cancelled.is_set() {
-                return Err(Error::new(ErrorKind::Busy, "The client has disconnected."));
-            }
-            verdicts.push(simulator.try_set(&set));
-        }
+        let baseline = Baseline::new(&cib, input, facts);
+        let verdicts = baseline.try_all(failures, || cancelled.is_set());
+        let verdicts =
+            verdicts.ok_or_else(|| Error::new(ErrorKind::Busy, "The client has disconnected."))?;
         Ok(insight::survival_json(&baseline, failures, &verdicts))
     };
     state.compute(work).await

@@ -24,7 +24,7 @@ pub enum Progress {
     Open(Arc<Proposal>, Option<Error>),
     Committing,
     /// The configuration is written. The result changes until `at_rest` is set.
-    Committed(Commit),
+    Committed(Box<Commit>),
 }
 
 pub struct Entry {

@@ -6,8 +6,7 @@ use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 
-use scheduler::survive::Quorum;
-use status::readiness::Readiness;
+use status::forecast::Facts;
 use xml::Element;
 
 use crate::snapshot::{Snapshot, Survival};
@@ -19,7 +18,7 @@ const LOWEST_PRIORITY: i32 = 19;
 struct Work {
     /// A hash of the cluster state for which a simulation was last requested.
     key: u64,
-    request: Option<(Arc<Element>, Quorum, Arc<Readiness>)>,
+    request: Option<(Arc<Element>, Facts)>,
     result: Option<Arc<Survival>>,
 }
 
@@ -56,14 +55,13 @@ impl Simulator {
             (node.state, node.standby, &node.ran, node.attributes.len()).hash(&mut hasher);
         }
         model.resources.iter().for_each(|it| (it.failures.len(), &it.may_run).hash(&mut hasher));
-        let quorum = snapshot.readings.quorum_after_a_loss();
-        let readiness = &snapshot.readings.readiness;
-        quorum.hash(&mut hasher);
+        let facts = snapshot.readings.facts();
+        facts.voters.hash(&mut hasher);
         // Each node reports every few minutes, and a new request cancels the running simulation.
-        readiness.hash_findings(&mut hasher);
+        facts.readiness.hash_findings(&mut hasher);
         let mut work = self.work();
         if std::mem::replace(&mut work.key, hasher.finish()) != work.key {
-            work.request = Some((cib.clone(), quorum, readiness.clone()));
+            work.request = Some((cib.clone(), facts));
             self.0.1.notify_one();
         }
     }
@@ -76,9 +74,9 @@ impl Simulator {
         loop {
             let waited = self.0.1.wait_while(self.work(), |work| work.request.is_none());
             let request = waited.unwrap_or_else(PoisonError::into_inner).request.take();
-            let Some((cib, quorum, readiness)) = request else { continue };
+            let Some((cib, facts)) = request else { continue };
             match catch_unwind(AssertUnwindSafe(|| {
-                Survival::simulate(&cib, quorum, &readiness, || self.work().request.is_some())
+                Survival::simulate(&cib, facts, || self.work().request.is_some())
             })) {
                 Ok(Some(survival)) => self.work().result = Some(Arc::new(survival)),
                 Ok(None) => {}
@@ -90,7 +88,7 @@ impl Simulator {
 
 #[cfg(test)]
 mod tests {
-    use status::readiness::{Device, Host, Report, Verdict};
+    use status::readiness::{Device, Host, Readiness, Report, Verdict};
 
     use super::*;
     use crate::snapshot::Readings;

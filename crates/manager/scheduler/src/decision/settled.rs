@@ -29,7 +29,8 @@ pub(super) fn event(plan: &Plan) -> Option<EventData> {
         if !(r.removed
             || cluster.options.stop_all
             || cluster.is_disabled(rsc)
-            || cluster.is_disabled_above(rsc))
+            || cluster.is_disabled_above(rsc)
+            || r.active.is_empty() && cluster.why_dispensable(rsc).is_some())
         {
             wanted.insert(id);
         }

@@ -44,7 +44,7 @@ impl Injections {
 }
 
 /// Sets a transient attribute in a `node_state`.
-fn set_attr(state: &mut Element, name: &str, value: &str) {
+pub(super) fn set_attr(state: &mut Element, name: &str, value: &str) {
     let node_id: EcoString = state.id().unwrap_or("").into();
     let attrs = state.child_or_new("transient_attributes");
     if attrs.id().is_none() {

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use scheduler::simulate::{Injections, execute, inject};
-use scheduler::survive::{Baseline, Quorum};
+use scheduler::whatif::{Events, SettleOptions, apply, settle};
 use scheduler::{Input, PlanOptions, explain};
 use xml::{Element, Node};
 
@@ -149,10 +149,16 @@ fn damaged_clusters_are_explained_without_panic() {
             drop(explain::text::action(&explain::explain_action(&plan, action)));
         }
         if seed % 8 == 0 {
-            let study = Baseline::new(&cib, Input { trace: false, ..input }, Quorum::Count);
-            let trial = study.simulator();
-            for set in study.sets(1) {
-                drop(trial.try_set(&set));
+            let options =
+                SettleOptions { input: Input { trace: false, ..input }, ..Default::default() };
+            let idle = settle(&cib, options);
+            for node in idle.state.nodes.iter() {
+                let events = Events { node_fail: vec![node.name.to_string()], ..Events::default() };
+                let mut failed = idle.cib.clone();
+                if apply(&mut failed, &events, &idle.state, input.now).is_ok() {
+                    let end = settle(&failed, options);
+                    drop(end.reasons(&Vec::from_iter(end.state.services().into_keys())));
+                }
             }
         }
     }

@@ -123,6 +123,7 @@ impl Corosync {
             ring_id: self.ring_id.clone(),
             members: members.map(|&(id, votes)| Member { id, name: name(id), votes }).collect(),
             token_timeout_ms: self.cmap.get_u32("runtime.config.totem.token").ok().flatten(),
+            quorum_options: super::quorum_options::read(&mut self.cmap, &own, &self.members),
             ..Engine::default()
         };
         let mut links = Vec::new();
@@ -148,6 +149,9 @@ impl Corosync {
                 is_counted: has_vote(&own),
                 without_vote: infos.filter(|it| !has_vote(it)).map(|it| name(it.node.0)).collect(),
                 trouble: text(witness::TROUBLE_KEY).filter(|why| !why.is_empty()),
+                has_leases: text(witness::MEMORY_KEY)
+                    .and_then(|it| serde_json::from_str::<witness::client::Memory>(&it).ok())
+                    .is_some_and(|it| it.is_leased()),
             }
         });
         let report = Report {

@@ -159,7 +159,7 @@ fn a_plan_names_the_services_that_it_stops_or_cannot_test() {
         ("", &["web"]),
     ] {
         let file = FILE.replace("primitive web ocf:test:Web\n", web);
-        assert_eq!(fixture::proposed(&cib, &file, true).stopped(), stopped, "{web}");
+        assert_eq!(fixture::proposed(&cib, &file, true).stopped, stopped, "{web}");
     }
     let frozen = fixture::settled(&load(&cib, "property maintenance-mode=true"), &[]);
     let warnings =

@@ -10,16 +10,16 @@ use super::need::{self, Hindrance};
 use super::standby;
 use super::taking::DEFAULT_TIMEOUT_S;
 use crate::Seen;
+use crate::refusal::Harm;
 use crate::trial::Trial;
 
-/// The CIB in which `job` holds the turn for the node. `votes` are those of the node.
+/// The CIB in which `job` holds the turn for the node.
 ///
 /// Removing a node whose Pacemaker does not run stops no service. That needs no turn, so the CIB
 /// stays as it is if another node has the turn.
 pub fn take_for_job(
     seen: &Seen,
     node: &str,
-    votes: u32,
     job: &str,
     absence: Absence,
 ) -> Result<Element, Hindrance> {
@@ -57,7 +57,7 @@ pub fn take_for_job(
         }
     }
     if !is_harmless {
-        check(seen, node, votes, absence)?;
+        check(seen, node, absence)?;
     }
     Ok(cib)
 }
@@ -74,7 +74,7 @@ pub fn drain_for_job(seen: &Seen, node: &str, job: &str) -> Result<Option<Elemen
         Some(Holder::Job { id, absence, .. }) if id == job => absence,
         _ => Absence::Removal,
     };
-    let mut cib = take_for_job(seen, node, 0, job, absence)?;
+    let mut cib = take_for_job(seen, node, job, absence)?;
     if absence == Absence::Restart && (is_alone(seen, node) || lacks_fence_device(seen)) {
         return Ok(None);
     }
@@ -87,7 +87,7 @@ pub fn drain_for_job(seen: &Seen, node: &str, job: &str) -> Result<Option<Elemen
             None => Ok(None),
         };
     }
-    standby::set(&mut cib, node, true).map_err(|it| Hindrance::Needed(it.detail))?;
+    standby::begin(&mut cib, node, seen.now).map_err(|it| Hindrance::Needed(it.detail))?;
     if let Ok(Some(turn)) = Turn::of(&cib) {
         Turn { keeps_standby: false, ..turn }.store(&mut cib);
     }
@@ -127,34 +127,26 @@ fn occupied(turn: &Turn, seen: &Seen) -> Hindrance {
     }
 }
 
-fn check(seen: &Seen, node: &str, votes: u32, absence: Absence) -> Result<(), Hindrance> {
-    let needed = |why: Option<String>, help: &str| {
-        why.map_or(Ok(()), |why| Err(Hindrance::Needed(format!("{why} {help}"))))
-    };
+fn check(seen: &Seen, node: &str, absence: Absence) -> Result<(), Hindrance> {
     let model = &seen.model;
     let is_frozen = model.status.maintenance || model.node(node).is_some_and(|it| it.maintenance);
-    let frozen = is_frozen.then(|| format!("In maintenance, resources cannot move off {node}."));
-    needed(frozen, "End it first.")?;
+    if is_frozen {
+        let why = format!("In maintenance, resources cannot move off {node}. End it first.");
+        return Err(Hindrance::Needed(why));
+    }
     if !matches!(Trial::of(&seen.cib), Ok(None)) {
         return Err(Hindrance::Busy("A change is on trial.".into()));
     }
     if seen.idle_for.is_none() {
         return Err(Hindrance::Busy("The cluster is not idle.".into()));
     }
-    if absence == Absence::Restart {
-        if is_alone(seen, node) {
-            return Ok(());
-        }
-        needed(
-            need::for_quorum(seen, node, votes),
-            "Start the missing nodes or the witness first.",
-        )?;
+    let counts = |harm: &Harm| match absence {
+        Absence::Restart if is_alone(seen, node) => false,
         // The services then keep running where they are. Setting up sbd must be able to end that state.
-        if lacks_fence_device(seen) {
-            return Ok(());
-        }
-    }
-    needed(need::for_services(seen, node), "Let another node take it over, or stop it first.")
+        Absence::Restart if lacks_fence_device(seen) => matches!(harm, Harm::QuorumLoss { .. }),
+        Absence::Restart | Absence::Removal => true,
+    };
+    need::first_harm(seen, node, counts).map_or(Ok(()), |it| Err(Hindrance::Needed(it.to_string())))
 }
 
 /// The CIB in which `job` no longer holds the turn. After a restart, the next node still waits for

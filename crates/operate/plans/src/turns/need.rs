@@ -1,14 +1,18 @@
 //! Decides whether the cluster can do without a node.
 
 use std::cell::LazyCell;
+use std::fmt;
 
-use status::model::{Level, NodeKind, NodeState, Problem, Resource};
+use scheduler::whatif::Events;
+use status::forecast::{Facts, Forecaster};
+use status::model::{Level, NodeKind, NodeState, Problem, Resource, build};
 use status::problems::{self, Kind, Subject};
 use status::readiness::{Readiness, Verdict};
 use status::turn::Replicas;
 
 use super::standby;
 use crate::Seen;
+use crate::refusal::{self, Asked, Harm};
 use crate::seen::Count;
 
 /// Why a job cannot take a node away now. The text consists of sentences.
@@ -26,13 +30,38 @@ pub fn is_online(seen: &Seen, node: &str) -> bool {
     seen.model.status.live && seen.model.node(node).is_some_and(|it| it.state == NodeState::Online)
 }
 
-/// Why planned work on the node must wait. `votes` are those of the node.
-pub fn obstacle(seen: &Seen, node: &str, votes: u32) -> Option<String> {
+/// Why planned work on a node must wait, and what to do about it. Both are sentences.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Obstacle {
+    pub reason: String,
+    pub way_out: Option<String>,
+}
+
+impl From<String> for Obstacle {
+    fn from(reason: String) -> Obstacle {
+        Obstacle { reason, way_out: None }
+    }
+}
+
+impl From<Harm> for Obstacle {
+    fn from(harm: Harm) -> Obstacle {
+        Obstacle { reason: harm.reason(), way_out: Some(harm.way_out()) }
+    }
+}
+
+impl fmt::Display for Obstacle {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.reason)?;
+        self.way_out.iter().try_for_each(|it| write!(f, " {it}"))
+    }
+}
+
+pub fn obstacle(seen: &Seen, node: &str) -> Option<Obstacle> {
     (blocking_problem(seen, node).map(|it| it.text.clone()))
         .or_else(|| without_pacemaker(seen, node))
         .or_else(|| seen.idle_for.is_none().then(|| "The cluster is not idle.".into()))
-        .or_else(|| for_quorum(seen, node, votes))
-        .or_else(|| for_services(seen, node))
+        .map(Obstacle::from)
+        .or_else(|| first_harm(seen, node, |_| true))
 }
 
 /// Ignores what the node's own standby causes.
@@ -56,37 +85,28 @@ fn without_pacemaker(seen: &Seen, node: &str) -> Option<String> {
     Some(format!("Pacemaker is not online on {}.", other.name))
 }
 
-/// Why quorum needs the node.
-pub(super) fn for_quorum(seen: &Seen, node: &str, votes: u32) -> Option<String> {
-    let is_member = seen.model.node(node)?.kind == NodeKind::Member;
-    let quorum = &seen.model.status.quorum;
-    (is_member && quorum.votes?.saturating_sub(votes) < quorum.needed?)
-        .then(|| format!("The cluster would lose quorum without {node}."))
-}
-
-/// Why a service needs the node.
-pub(super) fn for_services(seen: &Seen, node: &str) -> Option<String> {
-    let placement = match standby::placement_without(seen, node) {
-        Ok(placement) => placement,
-        Err(error) => return Some(error.detail),
+/// The worst harm that `counts`, if the node is drained and then stops the cluster.
+pub(super) fn first_harm(
+    seen: &Seen,
+    node: &str,
+    counts: impl Fn(&Harm) -> bool,
+) -> Option<Obstacle> {
+    let mut drained = seen.cib.clone();
+    if let Err(error) = standby::begin(&mut drained, node, seen.now) {
+        return Some(error.detail.into());
+    }
+    let input = build::input(&seen.cib, seen.now.s());
+    let (before, facts) =
+        (scheduler::status(&seen.cib.clone().into(), input), Facts::of_voters(seen.voters.clone()));
+    let (forecaster, absent) = (Forecaster::new(&before, input, &facts), vec![node.to_owned()]);
+    let events = Events { leaving: absent.clone(), ..Events::default() };
+    let forecast = match forecaster.predict(&drained.into(), &events) {
+        Ok(forecast) => forecast,
+        Err(error) => return Some(format!("{error}.").into()),
     };
-    seen.services().find_map(|service| {
-        let (id, planned) = (&service.id, Count::planned(&service.id, &placement));
-        // The cluster does not stop an unmanaged service, which may be active after a failure.
-        let may_stay = !service.managed
-            && (service.instances.iter().any(|it| it.node == node)
-                || service.failures.iter().any(|it| it.node == node));
-        if may_stay || placement.of(id).iter().any(|(at, _)| at == node) {
-            Some(format!("{id} would stay on {node}."))
-        } else if service.fence_device || !planned.is_down_compared_with(&Count::of(service)) {
-            None
-        } else if planned.running > 0 {
-            Some(format!("No other node can promote {id}."))
-        } else {
-            // A bundle without a primitive is not in the placement.
-            placement.0.contains_key(id.as_str()).then(|| format!("No other node can run {id}."))
-        }
-    })
+    let asked = Asked { absent, ..Asked::default() };
+    let mut harms = refusal::harms((&before, &facts), &forecaster, &forecast, &asked).into_iter();
+    harms.find(counts).map(Obstacle::from)
 }
 
 /// A service that stays down only because the node is in standby.
@@ -97,8 +117,14 @@ pub(super) fn stranded<'a>(seen: &'a Seen, node: &str) -> Option<&'a str> {
     }
     let with = standby::placement_with(seen, node).ok()?;
     let without = standby::placement_without(seen, node).ok()?;
-    let mut ids = seen.services().filter(|it| !it.fence_device).map(|it| it.id.as_str());
-    ids.find(|id| Count::planned(id, &without).is_down_compared_with(&Count::planned(id, &with)))
+    // A resource that belongs to the node is not among the unavailable ones.
+    let mut ids = seen.model.problems.iter().flat_map(|it| &it.away).map(String::as_str);
+    let is_stranded =
+        |id: &str| Count::planned(id, &without).is_down_compared_with(&Count::planned(id, &with));
+    ids.find(|id| {
+        let members = seen.model.resource(id).into_iter().flat_map(|it| &it.members);
+        is_stranded(id) || members.into_iter().any(|it| is_stranded(it))
+    })
 }
 
 /// The risks that do not prevent a drain, because a cluster of two nodes always has them.
@@ -145,8 +171,9 @@ pub(crate) fn replicas(seen: &Seen, service: &Resource) -> Replicas {
     }
 }
 
-/// The replicas of the services that run on the node.
+/// The replicas of the services that run on the node. An expendable one may never return.
 pub(super) fn replicas_on(seen: &Seen, node: &str) -> Vec<Replicas> {
-    let is_here = |it: &&Resource| it.instances.iter().any(|at| at.node == node);
+    let is_here =
+        |it: &&Resource| !it.is_expendable && it.instances.iter().any(|at| at.node == node);
     seen.services().filter(is_here).map(|it| replicas(seen, it)).collect()
 }

@@ -1,13 +1,19 @@
 //! Begins and ends the standby of the node that has the turn, and predicts the effect.
 
+use std::collections::BTreeSet;
+
 use admin::source::Source;
+use scheduler::explain::list;
+use scheduler::text::base_id;
 use scheduler::whatif::Placement;
+use status::forecast::Forecast;
 use status::jobs::Job;
+use status::model::Time;
 use status::turn::Turn;
 use xml::Element;
 
 use crate::error::{Error, ErrorKind, Result};
-use crate::{Op, Options, Seen, TOOL, staying};
+use crate::{Op, Options, Seen, Summary, TOOL, staying};
 
 pub(super) fn set(cib: &mut Element, node: &str, is_on: bool) -> Result<()> {
     let refused = |why: &dyn std::fmt::Display| Error::new(ErrorKind::Refused, why.to_string());
@@ -20,14 +26,31 @@ pub(super) fn set(cib: &mut Element, node: &str, is_on: bool) -> Result<()> {
     Ok(())
 }
 
+/// Begins the standby, in which no resource of another node moves only for balance.
+pub(super) fn begin(cib: &mut Element, node: &str, now: Time) -> Result<()> {
+    set(cib, node, true)?;
+    // A role that may drain need not be allowed to write the defaults.
+    if !cib::acl::is_enabled(cib) {
+        staying::hold(cib, now);
+    }
+    Ok(())
+}
+
 pub(super) fn is_on(seen: &Seen, node: &str) -> bool {
     seen.model.node(node).is_some_and(|it| it.standby)
 }
 
 fn placement(seen: &Seen, node: &str, is_on: bool) -> Result<Placement> {
     let mut cib = seen.cib.clone();
-    set(&mut cib, node, is_on)?;
+    if is_on { begin(&mut cib, node, seen.now) } else { set(&mut cib, node, false) }?;
     Ok(staying::reaction(&cib, seen.now).placement)
+}
+
+/// What the cluster does if the node's drain begins now. `None` for an unknown node.
+pub fn plan_of_drain(seen: &Seen, node: &str) -> Option<Summary> {
+    let mut cib = seen.cib.clone();
+    begin(&mut cib, node, seen.now).ok()?;
+    Some(seen.predict(&cib, &[], &admin::secrets::of(&[&cib])).summary)
 }
 
 /// Where the resources would run without the node.
@@ -60,10 +83,30 @@ pub(super) fn ended_with(seen: &Seen, turn: &Turn) -> Result<Element> {
 /// Notes for the user on a change that ends a standby.
 pub fn notes(seen: &Seen, after: &Element) -> Vec<String> {
     let before = &seen.cib;
-    let differs = |name| before.at(&["configuration", name]) != after.at(&["configuration", name]);
-    let moves = if differs("nodes") { staying::moves(after, seen.now) } else { Vec::new() };
+    let nodes = ["configuration", "nodes"];
+    let has_changed = before.at(&nodes) != after.at(&nodes);
+    let moves = if has_changed { staying::moves(after, seen.now) } else { Vec::new() };
     let moves = moves.into_iter().map(|(id, to)| {
         format!("{id} moves to {to}, because its scores there outweigh its resource-stickiness.")
     });
-    differs("rsc_defaults").then(|| staying::NOTE.to_owned()).into_iter().chain(moves).collect()
+    let restarts = has_changed.then(|| restarts(&staying::reaction(after, seen.now))).flatten();
+    stickiness_note(before, after).into_iter().chain(moves).chain(restarts).collect()
+}
+
+/// The note on the resources that restart where they run.
+fn restarts(forecast: &Forecast) -> Option<String> {
+    let ids = BTreeSet::from_iter(forecast.end.restarted.iter().map(|it| base_id(it).to_owned()));
+    (!ids.is_empty()).then(|| {
+        format!(
+            "The cluster restarts {} on the other nodes, because of an ordering. If that orders two \
+             clones, interleave=true avoids the restart.",
+            list(&Vec::from_iter(ids))
+        )
+    })
+}
+
+/// The note on a change of a standby that has added the default stickiness.
+pub fn stickiness_note(before: &Element, after: &Element) -> Option<String> {
+    let defaults = ["configuration", "rsc_defaults"];
+    (before.at(&defaults) != after.at(&defaults)).then(|| staying::NOTE.to_owned())
 }

@@ -131,15 +131,15 @@ impl State<'_> {
 
     /// The cluster may have lost another node while the command ran.
     fn before_reboot(&self) -> Step {
-        let Turn { node, votes, is_forced, .. } = self.turn;
-        let obstacle = (!is_forced).then(|| need::obstacle(self.seen, node, *votes)).flatten();
+        let Turn { node, is_forced, .. } = self.turn;
+        let obstacle = (!is_forced).then(|| need::obstacle(self.seen, node)).flatten();
         match (obstacle, self.here) {
             _ if self.is_command_gone() => {
                 self.end_standby(failed(format!("{INTERRUPTED} before the reboot")))
             }
             (Some(why), _) if self.is_stuck() => self.end_standby(failed(format!(
                 "it could not reboot ({})",
-                why.trim_end_matches('.')
+                why.reason.trim_end_matches('.')
             ))),
             (Some(why), _) => {
                 Step::Wait(format!("the cluster to be able to do without {node}. {why}"))

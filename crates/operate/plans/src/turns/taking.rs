@@ -21,8 +21,6 @@ pub struct Request {
     /// The user and the node that ask.
     pub owner: String,
     pub timeout_s: u32,
-    /// The votes of `node`.
-    pub votes: u32,
     pub is_forced: bool,
 }
 
@@ -70,7 +68,7 @@ pub fn ask(seen: &Seen, request: &Request) -> Result<Answer> {
         }
         return Ok(Answer::Wait(format!("the turn, which {other} has: {activity}")));
     }
-    match (!request.is_forced).then(|| need::obstacle(seen, node, request.votes)).flatten() {
+    match (!request.is_forced).then(|| need::obstacle(seen, node)).flatten() {
         Some(why) => {
             Ok(Answer::Wait(format!("the cluster to be able to do without {node}. {why}")))
         }
@@ -115,20 +113,21 @@ pub fn take(seen: &Seen, request: &Request) -> Result<Element> {
         return Ok(seen.cib.clone());
     }
     let placement = standby::placement_without(seen, node)?;
-    let planned = seen.services().map(|it| Count::planned(&it.id, &placement));
+    let needed = seen.services().filter(|it| !it.is_expendable);
+    let planned = needed.map(|it| Count::planned(&it.id, &placement));
     let expect = |it: Count| Expected { resource: it.resource, is_promoted: it.promoted > 0 };
     let turn = Turn {
         keeps_standby: earlier.keeps_standby && is_in_standby,
         holder: request.holder.clone(),
         timeout_s: request.timeout_s,
-        votes: request.votes,
+        votes: seen.voters.as_ref().and_then(|it| it.of(node)).unwrap_or(1),
         is_forced: request.is_forced,
         expected: planned.filter(|it| it.running > 0).map(expect).collect(),
         ..earlier.at(Stage::Draining, seen.now)
     };
     let mut cib = seen.cib.clone();
     if !turn.keeps_standby {
-        standby::set(&mut cib, node, true)?;
+        standby::begin(&mut cib, node, seen.now)?;
     }
     turn.store_as(&mut cib, &request.owner, turn.since);
     Ok(cib)

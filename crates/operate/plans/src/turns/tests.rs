@@ -1,8 +1,9 @@
 use std::time::Duration;
 
+use status::forecast::{Member, Voters};
 use status::jobs::Job;
 use status::model::{Level, Time};
-use status::problems::Votes;
+use status::problems::{Observed, Votes};
 use status::turn::{Holder, Process, Stage, Turn};
 use xml::Element;
 
@@ -22,7 +23,7 @@ fn command(pid: u32, reboots: bool) -> Holder {
 
 fn request(node: &str, holder: Holder) -> Request {
     let (node, owner) = (node.into(), "root on n1".into());
-    Request { node, holder, owner, timeout_s: 3600, votes: 1, is_forced: false }
+    Request { node, holder, owner, timeout_s: 3600, is_forced: false }
 }
 
 fn on(node: &str) -> Here {
@@ -81,7 +82,7 @@ fn without_nodes(cib: &Element, names: &[&str]) -> Element {
 
 #[test]
 fn a_node_waits_while_the_cluster_needs_it() {
-    let of = |text: &str| obstacle(&seen(&running(text)), "n1", 1);
+    let of = |text: &str| obstacle(&seen(&running(text)), "n1").map(|it| it.reason);
     assert_eq!(of(DATABASE), None);
     assert_eq!(
         of(&DATABASE.replace("n2 attributes master-db=10", "n2")).unwrap(),
@@ -90,13 +91,18 @@ fn a_node_waits_while_the_cluster_needs_it() {
     assert_eq!(of(PINNED).unwrap(), "No other node can run a.");
     assert_eq!(of("node n2 attributes standby=on").unwrap(), "n2 is in standby.");
     let votes = Votes { quorate: true, total: 4, expected: 4, highest_expected: 4, needed: 3 };
-    let weighted = Seen::new(running(""), Some(votes), &Default::default());
+    let members =
+        [1, 2, 3].map(|id| Member { id, name: format!("n{id}"), votes: 1 + u32::from(id == 1) });
+    let observed = Observed { votes: Some(votes), ..Observed::default() };
+    let voters = Voters::new(&observed, &members, Default::default());
+    let weighted = Seen::new(running(""), voters, &Default::default());
     let weighted = Seen { idle_for: Some(Duration::ZERO), ..weighted };
-    assert_eq!(obstacle(&weighted, "n1", 1), None);
-    assert!(obstacle(&weighted, "n1", 2).unwrap().contains("quorum"));
-    let restart = take_for_job(&weighted, "n1", 2, "j", Absence::Restart);
-    assert!(matches!(restart, Err(Hindrance::Needed(_))));
-    assert!(take_for_job(&weighted, "n1", 2, "j", Absence::Removal).is_ok());
+    assert_eq!(obstacle(&weighted, "n2"), None);
+    assert!(obstacle(&weighted, "n1").unwrap().reason.contains("quorum"));
+    for absence in [Absence::Restart, Absence::Removal] {
+        assert!(matches!(take_for_job(&weighted, "n1", "j", absence), Err(Hindrance::Needed(_))));
+        assert!(take_for_job(&weighted, "n2", "j", absence).is_ok());
+    }
 }
 
 #[test]
@@ -223,7 +229,15 @@ fn services_do_not_move_back_for_balance() {
     let out = drained(&idle, "n1", Holder::Hand);
     let back = undrain(&seen(&out), "n1", false).unwrap();
     assert_eq!(staying::moves(&back, Time::now()), []);
-    assert_eq!(notes(&seen(&out), &back), [staying::NOTE]);
+    assert_eq!(notes(&seen(&out), &back), [""; 0]);
+    // Without the default that the drain has added, the return adds it.
+    let mut bare = out.clone();
+    bare.child_or_new("configuration").retain_children(|it| it.name() != "rsc_defaults");
+    let back = undrain(&seen(&bare), "n1", false).unwrap();
+    assert_eq!(staying::moves(&back, Time::now()), []);
+    assert_eq!(notes(&seen(&bare), &back), [staying::NOTE]);
+    let with_roles = drained(&load(&idle, "property enable-acl=true"), "n1", Holder::Hand);
+    assert_eq!(with_roles.at(&["configuration", "rsc_defaults"]), None);
     let preferred = load(&out, "location l a 100: n1");
     let notes = notes(&seen(&preferred), &undrain(&seen(&preferred), "n1", false).unwrap());
     assert!(notes.iter().any(|it| it.starts_with("a moves to n1")), "{notes:?}");
@@ -233,7 +247,7 @@ fn services_do_not_move_back_for_balance() {
 fn an_unreadable_turn_is_reported_and_not_free() {
     let drained = drained(&running(DATABASE), "n3", Holder::Hand);
     let later = seen(&xml::parse(&drained.to_text().replace("Drained", "Unknown")).unwrap());
-    let why = obstacle(&later, "n1", 1).unwrap();
+    let why = obstacle(&later, "n1").unwrap().reason;
     assert!(why.starts_with("Cannot read the job quorate-job-turn"), "{why}");
     assert_eq!(take(&later, &request("n1", Holder::Hand)).unwrap_err().detail, why);
     assert_eq!(undrain(&later, "n3", false).unwrap_err().detail, why);
@@ -241,7 +255,7 @@ fn an_unreadable_turn_is_reported_and_not_free() {
 }
 
 fn restart(cib: &Element, node: &str) -> Result<Element, Hindrance> {
-    take_for_job(&seen(cib), node, 1, "j", Absence::Restart)
+    take_for_job(&seen(cib), node, "j", Absence::Restart)
 }
 
 #[test]
@@ -261,7 +275,7 @@ fn a_job_does_not_take_a_node_that_is_needed() {
     let partner_out = drained(&running(WEB), "n2", Holder::Hand);
     for cib in [running(PINNED), running("property maintenance-mode=true"), partner_out] {
         for absence in [Absence::Restart, Absence::Removal] {
-            let result = take_for_job(&seen(&cib), "n1", 1, "j", absence);
+            let result = take_for_job(&seen(&cib), "n1", "j", absence);
             assert!(matches!(result, Err(Hindrance::Needed(_))), "{result:?}");
         }
     }
@@ -272,14 +286,14 @@ fn a_job_does_not_take_a_node_that_is_needed() {
 fn a_node_restarts_for_sbd_while_a_missing_fence_device_blocks_its_services() {
     let blocked = settled(&load(&running(PINNED), "property stonith-enabled=true"), &[]);
     assert!(restart(&blocked, "n1").is_ok());
-    assert!(take_for_job(&seen(&blocked), "n1", 1, "j", Absence::Removal).is_err());
+    assert!(take_for_job(&seen(&blocked), "n1", "j", Absence::Removal).is_err());
 }
 
 #[test]
 fn a_node_with_a_failed_unmanaged_service_is_not_removed() {
     let unmanaged = load(&running(""), "primitive a ocf:t:A meta maintenance=true");
     let failed = seen(&settled(&unmanaged, &["a_monitor_0@n1=1"]));
-    let remove = |node| take_for_job(&failed, node, 1, "j", Absence::Removal);
+    let remove = |node| take_for_job(&failed, node, "j", Absence::Removal);
     assert!(matches!(remove("n1"), Err(Hindrance::Needed(_))));
     assert!(remove("n2").is_ok());
 }
@@ -288,7 +302,7 @@ fn a_node_with_a_failed_unmanaged_service_is_not_removed() {
 fn a_drained_node_stays_drained_after_a_job() {
     let out = seen(&drained(&running(WEB), "n1", Holder::Hand));
     for absence in [Absence::Restart, Absence::Removal] {
-        let held = take_for_job(&out, "n1", 1, "j", absence).unwrap();
+        let held = take_for_job(&out, "n1", "j", absence).unwrap();
         assert_state(&end_for_job(&seen(&held), "j"), "by hand", true);
     }
 }
@@ -296,7 +310,7 @@ fn a_drained_node_stays_drained_after_a_job() {
 #[test]
 fn a_node_is_drained_for_its_removal_unless_a_service_needs_it() {
     let drain = |cib: &Element| drain_for_job(&seen(cib), "n1", "j");
-    let held = take_for_job(&seen(&running(WEB)), "n1", 1, "j", Absence::Removal).unwrap();
+    let held = take_for_job(&seen(&running(WEB)), "n1", "j", Absence::Removal).unwrap();
     let moving = drain(&held).unwrap().unwrap();
     assert!(matches!(drain(&moving), Err(Hindrance::Busy(_))));
     assert_eq!(drain(&settled(&moving, &[])), Ok(None));

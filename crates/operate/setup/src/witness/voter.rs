@@ -17,8 +17,8 @@ use corosync_conf::file;
 use member::voter::{DEVICE_KEY, DEVICE_NAME, Input, Orders, Output, Session, Test};
 use qb::mainloop::now;
 use rustix::event::{PollFd, PollFlags};
-use witness::TROUBLE_KEY;
 use witness::wire::Tls;
+use witness::{MEMORY_KEY, TROUBLE_KEY};
 
 use super::control::{Control, Status};
 use super::heuristics;
@@ -27,8 +27,6 @@ use super::settings::Credentials;
 use super::stream::{self, Stream};
 use crate::{sbd, tls};
 
-/// The cmap key with the client's `Memory`, which must end with the engine.
-const MEMORY_KEY: &str = "quorate.witness_memory";
 /// How often the thread looks for the results of other threads, and for new settings.
 const BUSY_INTERVAL: Duration = Duration::from_millis(10);
 const IDLE_INTERVAL: Duration = Duration::from_millis(500);

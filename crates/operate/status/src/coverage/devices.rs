@@ -19,6 +19,7 @@ use crate::readiness::Verdict::{Fails, Passed};
 /// Agents that remove a node's key from a disk. They report success if the key is not there, so
 /// they cut nothing off unless unfencing has registered it.
 const RESERVATION_AGENTS: [&str; 2] = ["fence_scsi", "fence_mpath"];
+const KDUMP_AGENT: &str = "fence_kdump";
 /// The agents, without `fence_`, of management controllers. They switch the host at `ip`, whichever
 /// node the target is.
 const CONTROLLER_AGENTS: &str = "alom amt amt_ws drac idrac ilo ilo2 ilo3 ilo3_ssh ilo4 ilo4_ssh \
@@ -173,6 +174,7 @@ impl Device {
         let is_allowed = |node: &&NodeIx| self.allowed_on.contains(node);
         require(users.all.iter().any(|node| is_allowed(&node)), Obstacle::Banned)?;
         let agent = self.agent.as_str();
+        require(agent != KDUMP_AGENT, Obstacle::OnlyAfterCrash)?;
         require(self.unfences || !RESERVATION_AGENTS.contains(&agent), Obstacle::NoUnfencing)?;
         require(sbd != Some(&Sbd::Absent) || !SBD_AGENTS.contains(&agent), Obstacle::NoSbd)?;
         let slot = self.parameters.alias(target).unwrap_or(target);

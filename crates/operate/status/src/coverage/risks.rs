@@ -1,5 +1,8 @@
 //! Whether the means of fencing are safe when the cluster is split.
 
+use scheduler::ClusterState;
+use scheduler::ids::RscIx;
+use scheduler::model::Role;
 use scheduler::options::NoQuorum;
 
 use super::{Effect, NodeCoverage, Risk, is_member};
@@ -24,7 +27,7 @@ pub(super) fn of_partitions(view: &View, all: &[NodeCoverage], votes: Option<Vot
     let both_act = ignores_quorum || votes.is_none_or(|it| it.needed <= it.expected / 2);
     if let [first, second] = nodes[..]
         && both_act
-        && sched.options.priority_fencing_delay_s == 0
+        && !has_priority_delay(sched, [first, second])
         && let (Some((device, one)), Some((_, other))) = (fixed_delay(first), fixed_delay(second))
         && one == other
     {
@@ -32,6 +35,23 @@ pub(super) fn of_partitions(view: &View, all: &[NodeCoverage], votes: Option<Vot
         found.push(Risk::Race { device, node, votes_known: votes_known || ignores_quorum });
     }
     found
+}
+
+/// Whether `priority-fencing-delay` protects one of the two nodes. Equal priorities protect neither.
+/// They may still change while a resource with a priority has yet to start or be promoted.
+fn has_priority_delay(sched: &ClusterState, nodes: [&NodeCoverage; 2]) -> bool {
+    let [one, other] =
+        nodes.map(|it| sched.node_by_name(&it.node).map(|at| sched.nodes[at].priority));
+    let is_awaited = |top: &RscIx| {
+        let leaves = sched.leaves(*top);
+        let all = || leaves.iter().map(|it| &sched.rscs[*it]);
+        let needs_promotion =
+            sched.rscs[*top].promotable && all().all(|it| it.orig_role != Role::Promoted);
+        all().any(|it| it.priority != 0)
+            && !sched.is_disabled(*top)
+            && (all().all(|it| it.active.is_empty()) || needs_promotion)
+    };
+    sched.options.priority_fencing_delay_s > 0 && (one != other || sched.top.iter().any(is_awaited))
 }
 
 /// The device that is tried first, and its delay in ms. `None` if there is no race: the delay is

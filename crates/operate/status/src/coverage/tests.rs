@@ -237,7 +237,7 @@ fn two_quorate_halves_race_unless_their_delays_differ() {
         ("pcmk_delay_base=n1:soon", "", (2, 1), true),
         ("pcmk_delay_base=n1:5", "", (2, 1), false),
         ("pcmk_delay_max=10", "", (2, 1), false),
-        ("", "priority-fencing-delay=15", (2, 1), false),
+        ("", "priority-fencing-delay=15", (2, 1), true),
         ("", "stonith-enabled=false", (2, 1), false),
         ("", "", (3, 2), false),
         ("", "no-quorum-policy=ignore", (3, 2), true),
@@ -248,4 +248,7 @@ fn two_quorate_halves_race_unless_their_delays_differ() {
     }
     let own = power("a", "pcmk_host_list=n1 delay=5") + &power("b", "pcmk_host_list=n2");
     assert_eq!(with(2, own).coverage().risks, []);
+    let important = power("f", ALL) + &device("p", "fence_x", ALL, "priority=1");
+    let options = "priority-fencing-delay=15";
+    assert_eq!(Cluster { options, ..with(2, important) }.coverage().risks, []);
 }

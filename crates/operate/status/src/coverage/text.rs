@@ -17,6 +17,9 @@ impl Obstacle {
             Obstacle::NoUnfencing => {
                 "cuts nothing off without the meta-attribute provides=unfencing"
             }
+            Obstacle::OnlyAfterCrash => {
+                "only confirms a kernel crash, and cannot switch the node off"
+            }
             Obstacle::NoSbd => "needs sbd, which does not run on the node",
             Obstacle::FlawedSbd => "needs sbd, which might not reset the node",
             Obstacle::NoWatchdogTimeout => {

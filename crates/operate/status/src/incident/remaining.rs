@@ -20,15 +20,15 @@ pub fn still_wrong(incident: &Incident, view: &View) -> Vec<String> {
         absent.map(|node| format!("{} is still away", node.name)).collect();
     wrong.extend((!sched.quorate).then(|| "there is no quorum".to_owned()));
     wrong.extend(missing_instances(view));
-    let placement = sched.placement().0.into_iter();
-    let stopped = placement.filter(|(id, places)| places.is_empty() && sched.should_run(id));
+    let (placement, services) = (sched.placement(), sched.services().into_iter());
+    let stopped = services.filter(|(id, exempt)| exempt.is_none() && placement.of(id).is_empty());
     // The earlier incident has reported the reason.
     let (earlier, stopped): (Vec<_>, Vec<_>) =
         stopped.map(|(id, _)| id).partition(|id| incident.down_before.iter().any(|it| *id == **it));
     wrong.extend(earlier.iter().map(|id| format!("{id} is still down from an earlier incident")));
     if !stopped.is_empty() {
         let reasons =
-            scheduler::survive::reasons(&view.cib, build::input(&view.cib, view.now), &stopped);
+            scheduler::not_running::reasons(&view.cib, build::input(&view.cib, view.now), &stopped);
         wrong.extend(reasons.into_iter().map(|(id, why)| format!("{id} does not run: {why}")));
     }
     for open in incident.services.iter().filter(|it| it.down_s.is_none()) {

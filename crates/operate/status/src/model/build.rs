@@ -108,6 +108,7 @@ pub fn model(cluster: Option<(&View, &Plan)>, context: &Context<'_>) -> Model {
         },
         maintenance: sched.is_some_and(|it| it.options.maintenance),
         jobs: context.observed.jobs(cluster.map(|(view, _)| view)),
+        silenced_hints: Vec::new(),
         cursor: None,
     };
     Model { status, problems, hints, nodes, resources }

@@ -73,6 +73,8 @@ pub struct Status {
     pub maintenance: bool,
     /// The planned work in progress.
     pub jobs: Vec<JobSummary>,
+    /// The ids of the hints that apply, but that an administrator has silenced.
+    pub silenced_hints: Vec<String>,
     /// Pass it to `/events?after=` to receive every later event.
     pub cursor: Option<String>,
 }
@@ -253,6 +255,9 @@ pub struct Resource {
     /// The agent of a primitive, or of the only primitive in a clone or bundle.
     pub agent: Option<String>,
     pub fence_device: bool,
+    /// Whether an administrator accepts that it stops.
+    #[serde(skip)]
+    pub is_expendable: bool,
     pub description: Option<String>,
     /// The group that contains it.
     pub group: Option<String>,

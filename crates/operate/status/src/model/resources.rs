@@ -6,6 +6,7 @@ use crate::View;
 use cib::history::{Code, Entry, Task};
 use scheduler::ids::{NodeIx, RscIx};
 use scheduler::model::{Role, Variant};
+use scheduler::services::Exempt;
 use scheduler::summary::Item;
 use scheduler::text::base_id;
 use scheduler::{ClusterState, Plan};
@@ -85,6 +86,7 @@ impl Builder<'_> {
                 || parent.is_some_and(|parent| parent.promotable),
             agent: None,
             fence_device: r.fence_device,
+            is_expendable: sched.why_dispensable(first) == Some(Exempt::Expendable),
             description: r.xml.get("description").map(str::to_owned),
             group: parent.filter(|it| it.kind == ResourceKind::Group).map(|it| it.id.clone()),
             parent: parent.map(|parent| parent.id.clone()),

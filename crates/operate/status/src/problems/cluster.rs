@@ -54,7 +54,7 @@ pub(super) fn blocker(view: &View, observed: &Observed, services: &[Service]) ->
     let unavailable = services
         .iter()
         .filter(|service| service.is_unavailable(sched) || is_lost(service))
-        .filter(|service| !service.is_fence_device(sched))
+        .filter(|service| service.why_dispensable(sched).is_none())
         .map(|service| service.id.clone());
     Some(Problem { unavailable: unavailable.collect(), ..problem })
 }

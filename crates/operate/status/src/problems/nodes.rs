@@ -31,7 +31,6 @@ pub(super) fn lost(
     let mut waiting: BTreeMap<NodeIx, Vec<String>> = BTreeMap::new();
     for service in services {
         if service.is_unavailable(sched)
-            && !service.is_fence_device(sched)
             && let Some(node) = service.lost_hosts(sched).next()
         {
             waiting.entry(node).or_default().push(service.id.clone());

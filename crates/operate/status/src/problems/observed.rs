@@ -1,7 +1,5 @@
 //! The input for the problem list that the CIB does not contain, such as votes and link states.
 
-use scheduler::whatif::Events;
-
 use crate::job_summary::JobSummary;
 use crate::{FenceEvent, View};
 
@@ -60,38 +58,6 @@ impl Observed {
             view.map(|it| crate::jobs::summaries(&it.cib, crate::model::Time::from_s(it.now)));
         self.node_job.iter().cloned().chain(stored.into_iter().flatten()).collect()
     }
-
-    /// With a witness, makes the partition lose quorum if the events cost more votes than it can
-    /// spare. Returns whether there is a witness.
-    pub fn count_votes(&self, events: &mut Events, does_witness_fail: bool) -> bool {
-        let Some(spare) = self.spare_nodes(does_witness_fail) else { return false };
-        // A remote node has no vote, and no link.
-        let has_vote = |node: &&String| {
-            self.node.as_ref() == Some(node) || self.links.iter().any(|link| link.peer == **node)
-        };
-        let lost = events.node_fail.iter().chain(&events.node_down).filter(has_vote);
-        let lost = lost.filter(|node| !self.absent.contains(node)).count();
-        if spare.is_none_or(|spare| lost > spare as usize) {
-            events.quorum.get_or_insert(false);
-        }
-        true
-    }
-
-    /// With a witness, how many more nodes may fail; `None` within means that quorum is lost.
-    pub fn spare_nodes(&self, does_witness_fail: bool) -> Option<Option<u32>> {
-        let (votes, witness) = self.votes.zip(self.witness.as_ref())?;
-        let is_lost = does_witness_fail || witness.is_lost();
-        let lost = if is_lost && witness.is_counted { witness.votes } else { 0 };
-        let spare = votes.total.saturating_sub(lost).checked_sub(votes.needed);
-        // With `ffsplit`, less than half of the nodes get no vote. That matters after
-        // `force-quorum` has lowered the expected votes.
-        if witness.votes == 1 && witness.is_counted {
-            let present = votes.total.saturating_sub(1);
-            let half = (present + self.absent.len() as u32).div_ceil(2);
-            return Some(spare.min(Some(present.saturating_sub(half.min(votes.needed)))));
-        }
-        Some(spare)
-    }
 }
 
 /// A quorum device: our witness, or corosync-qnetd.
@@ -105,6 +71,8 @@ pub struct Witness {
     pub without_vote: Vec<String>,
     /// Why this node cannot use it, if that is known.
     pub trouble: Option<String>,
+    /// Whether it remembers who has the vote, so that the members of a ring share it.
+    pub has_leases: bool,
 }
 
 impl Witness {
@@ -138,7 +106,7 @@ pub struct Outage {
 }
 
 /// The state of votequorum.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct Votes {
     pub quorate: bool,
     /// The votes in this partition.
@@ -158,31 +126,11 @@ pub struct Link {
     pub up: bool,
 }
 
-/// A node failure from which the cluster would not fully recover, as simulated by
-/// [`scheduler::survive`].
+/// A node failure from which the cluster would not fully recover, according to the
+/// [forecast](crate::forecast).
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct NotSurvived {
     pub node: String,
     /// The resources that stay down if the node fails. Empty if the recovery never ends instead.
     pub resources: Vec<String>,
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn less_than_half_of_the_nodes_cannot_count_on_the_witness() {
-        for (total, needed, absent, spare) in
-            [(3, 2, 0, 1), (5, 3, 0, 2), (3, 2, 2, 0), (2, 2, 3, 0)]
-        {
-            let observed = Observed {
-                votes: Some(Votes { total, needed, ..Votes::default() }),
-                witness: Some(Witness { votes: 1, is_counted: true, ..Witness::default() }),
-                absent: vec![String::new(); absent],
-                ..Observed::default()
-            };
-            assert_eq!(observed.spare_nodes(false), Some(Some(spare)), "{total} {absent}");
-        }
-    }
 }

@@ -8,12 +8,13 @@ use scheduler::action::flag;
 use scheduler::ids::RscIx;
 use scheduler::model::{Role, Variant};
 use scheduler::score::INFINITY;
+use scheduler::services::Exempt;
 use scheduler::{ClusterState, Plan, stuck};
 
 use super::nodes::unless_absent;
-use super::services::{Service, lineage};
+use super::services::Service;
 use super::table::{Finding, sentences};
-use super::{Cause, Problem, traced_plan_of};
+use super::{Cause, Level, Problem, traced_plan_of};
 use crate::View;
 use crate::facts::Failure;
 
@@ -48,10 +49,20 @@ pub(super) fn unavailable<'a>(
             continue;
         }
         let is_blocked = service.is_blocked(sched);
-        if !service.is_unavailable(sched) || is_blocked || service.lost_hosts(sched).count() > 0 {
+        if !service.is_down(sched) || is_blocked || service.lost_hosts(sched).count() > 0 {
             continue;
         }
-        let problem = examine(view, (plan(), &|| &traced), &fencing, service);
+        let examined = || examine(view, (plan(), &|| &traced), &fencing, service);
+        let problem = match service.why_dispensable(sched) {
+            Some(Exempt::OwnNodeAway) => continue,
+            Some(Exempt::Expendable) => {
+                let failed = (!service.failures.is_empty()).then(examined).flatten();
+                let lowered = |it| Problem { level: Level::Watch, unavailable: Vec::new(), ..it };
+                found.extend(failed.filter(|it| it.reason.is_some()).map(lowered));
+                continue;
+            }
+            _ => examined(),
+        };
         match (group.and_then(|group| causes.get(&group)), problem) {
             (_, None) | (Some(None), _) => {}
             (Some(Some(at)), Some(problem)) if found[*at].level <= problem.level => {
@@ -187,7 +198,7 @@ fn planned_node<'a>(plan: &'a Plan, instances: &[RscIx], task: &str) -> Option<&
 /// resource is then meant to run at another site or, if it `runs` here, to be promoted there.
 fn lacks_ticket(plan: &Plan, rsc: RscIx, runs: bool) -> bool {
     let planned = plan.cluster();
-    lineage(planned, rsc).flat_map(|rsc| plan.tickets_of(rsc)).any(|needed| {
+    planned.lineage(rsc).flat_map(|rsc| plan.tickets_of(rsc)).any(|needed| {
         let ticket = planned.tickets.get(&needed.ticket);
         (runs || needed.role != Role::Promoted)
             && ticket.is_none_or(|ticket| !ticket.granted || ticket.standby)
@@ -231,7 +242,7 @@ fn plan_independent_problem(view: &View, service: &Service) -> Option<Problem> {
         let maintenance = sched.rscs[service.first()].maintenance;
         // The setting is inherited, and must be changed where it was made.
         let is_unmanaged = |rsc: &RscIx| !sched.rscs[*rsc].managed;
-        let holder = lineage(sched, service.first()).take_while(is_unmanaged).last()?;
+        let holder = sched.lineage(service.first()).take_while(is_unmanaged).last()?;
         let resource = sched.rscs[holder].xml.id()?;
         let problem = Finding::Unmanaged { resource, maintenance }.problem();
         return Some(unless_absent(problem, sched, service.active(sched)));
@@ -239,14 +250,17 @@ fn plan_independent_problem(view: &View, service: &Service) -> Option<Problem> {
     if let Some(problem) = repeated_failures(view, service) {
         return Some(problem);
     }
-    let failure = failure.filter(|_| service.runs(sched) && !service.is_unavailable(sched))?;
+    let failure = failure.filter(|_| service.runs(sched) && !service.is_down(sched))?;
     Some(with_failure(view, &Finding::Failed { resource, failure }, Some(failure)))
 }
 
 /// Applies whether or not the service runs right now, so that the problem outlasts each restart.
 fn repeated_failures(view: &View, service: &Service) -> Option<Problem> {
     let sched = &view.sched;
-    if service.failures.is_empty() || !service.should_run(sched) || service.is_fence_device(sched) {
+    if service.failures.is_empty()
+        || !service.should_run(sched)
+        || service.why_dispensable(sched).is_some()
+    {
         return None;
     }
     service.failures.iter().rev().find_map(|failure| {

@@ -13,12 +13,14 @@ mod fencing;
 mod options;
 mod readiness;
 mod resources;
+mod silenced;
 
 pub(super) use fencing::no_fence_device;
 pub use fencing::{of_node, of_risk};
 pub use options::{INVALID_VALUE, invalid_values, of_message};
 pub use readiness::{of_arrivals, of_late_nodes, of_rejoin, of_resource_risk};
 pub use resources::unknown_node;
+pub use silenced::silencing_command;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Checker {
@@ -84,10 +86,20 @@ impl<'a> Setup<'a> {
         setup
     }
 
-    /// Applies the checker's rules.
+    /// Applies the checker's rules. Leaves out the hints that are silenced.
     pub fn check(&self, checker: Checker) -> Vec<Problem> {
+        self.shown_and_silenced(checker).0
+    }
+
+    /// The hints to show, and those that are silenced.
+    pub fn hints(&self) -> (Vec<Problem>, Vec<Problem>) {
+        self.shown_and_silenced(Hints)
+    }
+
+    fn shown_and_silenced(&self, checker: Checker) -> (Vec<Problem>, Vec<Problem>) {
         let selected = RULES.iter().filter(|(_, checkers)| checkers.contains(&checker));
-        selected.flat_map(|(rule, _)| rule(self, checker)).collect()
+        let found = selected.flat_map(|(rule, _)| rule(self, checker));
+        found.partition(|it| !silenced::is_silenced(&self.view.cib, it))
     }
 
     fn coverage(&self) -> &Coverage {

@@ -3,10 +3,11 @@
 
 use std::collections::HashMap;
 
+use scheduler::ClusterState;
 use scheduler::ids::{NodeIx, RscIx};
 use scheduler::model::{Role, Variant};
+use scheduler::services::Exempt;
 use scheduler::text::base_id;
-use scheduler::{Cluster, ClusterState};
 
 use crate::View;
 use crate::facts::Failure;
@@ -66,11 +67,6 @@ pub fn is_serving(sched: &ClusterState, rsc: RscIx, node: NodeIx) -> bool {
         && !is_changing
 }
 
-/// A resource and its ancestors.
-pub(super) fn lineage(sched: &Cluster, rsc: RscIx) -> impl Iterator<Item = RscIx> {
-    std::iter::successors(Some(rsc), |rsc| sched.rscs[*rsc].parent)
-}
-
 impl Service {
     fn serving<'a>(&'a self, sched: &'a ClusterState) -> impl Iterator<Item = RscIx> + 'a {
         self.instances
@@ -97,7 +93,7 @@ impl Service {
     }
 
     fn has_target(&self, sched: &ClusterState, role: Role) -> bool {
-        lineage(sched, self.first()).any(|rsc| sched.target_role(rsc) == Some(role))
+        sched.lineage(self.first()).any(|rsc| sched.target_role(rsc) == Some(role))
     }
 
     pub(super) fn is_disabled(&self, sched: &ClusterState) -> bool {
@@ -118,9 +114,19 @@ impl Service {
             && self.serving(sched).all(|rsc| sched.rscs[rsc].orig_role != Role::Promoted)
     }
 
+    /// Why it need not run, although it may be enabled and managed.
+    pub(super) fn why_dispensable(&self, sched: &ClusterState) -> Option<Exempt> {
+        sched.why_dispensable(self.first())
+    }
+
     /// Whether it should run, but runs nowhere or lacks its promoted instance.
-    pub(super) fn is_unavailable(&self, sched: &ClusterState) -> bool {
+    pub(super) fn is_down(&self, sched: &ClusterState) -> bool {
         self.should_run(sched) && (!self.runs(sched) || self.lacks_promoted(sched))
+    }
+
+    /// Whether it is down, and [must keep running](scheduler::services).
+    pub(super) fn is_unavailable(&self, sched: &ClusterState) -> bool {
+        self.is_down(sched) && self.why_dispensable(sched).is_none()
     }
 
     /// The nodes on which the history shows an instance as active.

@@ -1,13 +1,14 @@
 use std::sync::Arc;
 
 use scheduler::Input;
-use scheduler::survive::Quorum;
 use scheduler::whatif::{SettleOptions, settle};
 
 use super::*;
+use crate::View;
+use crate::forecast::survival::{self, Baseline};
+use crate::forecast::{Facts, coverage_of};
 use crate::problems::rules::{Checker, Setup};
 use crate::problems::{Kind, Level, Observed, Severity, problems};
-use crate::{View, survival};
 
 const NOW: i64 = 5000;
 
@@ -67,10 +68,10 @@ fn listed(view: &View) -> Vec<(Kind, Level)> {
     problems(Some(view), &Observed::default()).iter().map(|it| (it.kind, it.level)).collect()
 }
 
-fn survives_loss_of_a(view: &View) -> bool {
+fn loss_of_a(view: &View) -> survival::Verdict {
     let input = Input { now: NOW, ..Input::default() };
-    let baseline = survival::baseline(&view.cib, input, Quorum::Count, &view.readiness);
-    baseline.simulator().try_set(&baseline.sets(1)[0]).is_survived()
+    let facts = Facts { voters: None, readiness: view.readiness.clone() };
+    Baseline::new(&view.cib, input, facts).simulate(|it| it.try_set(&["a".into()]))
 }
 
 #[test]
@@ -99,21 +100,19 @@ fn the_answers_the_problems_and_the_simulation_agree() {
         let found = ["a", "b", "c"].map(|node| &judge.answer("web", node).state.word()[..1]);
         assert_eq!(found.concat(), states, "{letters}");
         assert_eq!(listed(&view), Vec::from_iter(problem), "{letters}");
-        assert_eq!(survives_loss_of_a(&view), is_survived, "{letters}");
+        assert_eq!(loss_of_a(&view).is_survived(), is_survived, "{letters}");
     }
 }
 
 #[test]
 fn the_reason_for_a_loss_names_no_constraint_of_the_simulation() {
-    let (view, input) = (view(reports("pff"), USUAL), Input { now: NOW, ..Input::default() });
-    let baseline = survival::baseline(&view.cib, input, Quorum::Count, &view.readiness);
-    let why = baseline.simulator().try_set(&baseline.sets(1)[0]).lost.remove(0).why;
+    let why = loss_of_a(&view(reports("pff"), USUAL)).lost.remove(0).why;
     assert!(why.contains("the start of web would fail") && !why.contains("not-ready"), "{why}");
 }
 
 #[test]
 fn a_cluster_that_repeats_a_failed_start_does_not_reach_the_ready_node() {
-    assert!(!survives_loss_of_a(&view(reports("pfp"), (USUAL.0, "false"))));
+    assert!(!loss_of_a(&view(reports("pfp"), (USUAL.0, "false"))).is_survived());
 }
 
 #[test]
@@ -126,7 +125,7 @@ fn a_node_cannot_be_fenced_if_no_peer_reaches_the_device() {
         let view = view(Readiness { fencing, ..reports("ppp") }, USUAL);
         assert!(listed(&view).contains(&(Kind::FenceDeviceUnusable, Level::Watch)));
         assert_eq!(listed(&view)[0] != (Kind::NodeNotFenceable, Level::Act), is_fenceable);
-        assert_eq!(survives_loss_of_a(&view), is_fenceable);
+        assert_eq!(loss_of_a(&view).is_survived(), is_fenceable);
     }
 }
 
@@ -166,7 +165,8 @@ fn a_device_that_has_answered_since_its_failure_counts_again() {
         let report = Report { at: NOW, answers: 0, found: Fencing::from([("pdu".into(), device)]) };
         let fencing = ["a", "b"].map(|it| (it.into(), report.clone())).into();
         let readiness = Readiness { fencing, ..Readiness::default() }.into();
-        assert_eq!(survival::unfenceable(&cib, input, &readiness).len(), unfenceable);
+        let nodes = coverage_of(&cib, input, &readiness).nodes;
+        assert_eq!(nodes.iter().filter(|it| !it.verdict().is_possible()).count(), unfenceable);
     }
 }
 

@@ -1,7 +1,7 @@
 //! [`Rule::PlanUntrue`]: in a calm cluster, a command gets no node fenced, costs no quorum, and
 //! stops only what its plan says. The rule ends with the next fault or command.
 
-use plans::{Forecast, Prediction, Seen};
+use plans::{Seen, Summary};
 use status::jobs::has_any;
 use status::turn::Holder;
 use xml::Element;
@@ -23,7 +23,7 @@ const NODE_JOB: Exception =
 
 struct Promise {
     command: Command,
-    forecast: Forecast,
+    forecast: Summary,
     /// The resources that ran before the command. Another one may start, and then move or fail.
     existing: Vec<String>,
     /// The services that ran before the command, and that the plan does not leave stopped.
@@ -76,9 +76,7 @@ impl Plan {
         {
             return;
         }
-        let input = scheduler::Input { now: seen.now.s(), ..Default::default() };
-        let Prediction { forecast, .. } =
-            Prediction::new((&seen.cib, cib), &[], &[], input, &Default::default());
+        let forecast = seen.predict(cib, &[], &Default::default()).summary;
         let stops =
             |id: &str| forecast.in_the_end.iter().any(|it| it.resource == id && it.to.is_empty());
         let kept = cluster.mix.services().filter(|id| runs(cluster, id) && !stops(id)).collect();

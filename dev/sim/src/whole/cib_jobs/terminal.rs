@@ -109,7 +109,7 @@ impl Command {
     fn begin(self, seen: &Seen, here: &Here, holder: Holder, pid: u32) -> Option<Step> {
         let ask = |node| {
             let (owner, timeout_s) = (OWNER.into(), TIMEOUT_S);
-            let request = Request { node, holder, owner, timeout_s, votes: 1, is_forced: false };
+            let request = Request { node, holder, owner, timeout_s, is_forced: false };
             Some(match turns::ask(seen, &request).ok()? {
                 Answer::Take(cib) => write(cib),
                 Answer::Wait(what) => Step::Wait(what),

@@ -21,7 +21,7 @@ pub(super) const KEY_SIZE: usize = 128;
 
 /// Most commands switch between two states.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Command {
+pub(in crate::whole) enum Command {
     /// The first one also turns encryption on.
     Key,
     /// Adds a second link, or removes one of two.
@@ -39,6 +39,9 @@ pub(super) enum Command {
     /// These two apply to the last host.
     Remove,
     Join,
+    /// Like `Remove`, also where the result is a layout that the judge does not know.
+    #[cfg(test)]
+    Leave,
     Cancel,
 }
 
@@ -95,9 +98,9 @@ impl Command {
     }
 
     /// `None` if the command is refused. `number` makes its secret unique.
-    pub fn plan(self, it: &Situation<'_>, number: u8) -> Option<Job> {
+    pub(super) fn plan(self, it: &Situation<'_>, number: u8) -> Option<Job> {
         let (old, last) = (it.conf, it.cluster.hosts.len() - 1);
-        let mut start = Start { nodes: nodes::from_conf(old).ok()?, conf: old.to_vec() };
+        let start = Start { nodes: nodes::from_conf(old).ok()?, conf: old.to_vec() };
         let node = Node { id: id_of(last), name: format!("n{}", last + 1) };
         Some(match self {
             _ if !self.fits(it.cluster) => return None,
@@ -144,15 +147,9 @@ impl Command {
                 let vote = Condition::Vote { host: device.host, port: device.port, limit };
                 recipes::witness(start, conf, Secret(vec![number]), vote)
             }
-            Command::Remove => {
-                start.nodes.pop_if(|it| *it == node)?;
-                let conf = edited(old, |conf| conf.delete_node(&node.name));
-                let leaving = match it.ring.contains(&last) {
-                    true => Leaving::Running(node),
-                    false => Leaving::Stopped(vec![node]),
-                };
-                recipes::removal(start, conf, &leaving)
-            }
+            #[cfg(test)]
+            Command::Leave => it.removal(start, node)?,
+            Command::Remove => it.removal(start, node)?,
             Command::Join => {
                 let all = it.links().into_iter().map(|link| (link, address(last, link, 0)));
                 let mut conf = conf_of(old);
@@ -166,6 +163,17 @@ impl Command {
 impl Situation<'_> {
     fn links(&self) -> Vec<u8> {
         conf_of(self.conf).nodes()[0].addresses.iter().map(|it| it.0).collect()
+    }
+
+    /// `node` is the last host.
+    fn removal(&self, mut start: Start, node: Node) -> Option<Job> {
+        start.nodes.pop_if(|it| *it == node)?;
+        let conf = edited(self.conf, |conf| conf.delete_node(&node.name));
+        let leaving = match self.ring.contains(&(self.cluster.hosts.len() - 1)) {
+            true => Leaving::Running(node),
+            false => Leaving::Stopped(vec![node]),
+        };
+        Some(recipes::removal(start, conf, &leaving))
     }
 
     fn link_edits(&self, command: Command) -> Vec<LinkEdit> {

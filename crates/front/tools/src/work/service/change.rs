@@ -5,6 +5,7 @@ use admin::review::Force;
 use admin::source::CibLocation;
 use cli::Parsed;
 use plans::commit::Written;
+use plans::comparison::Reader;
 use plans::failover_test::active_node;
 use plans::jobs::Watch;
 use plans::service::Parts;
@@ -42,6 +43,8 @@ struct Report {
     change: Option<ChangeNumber>,
     nodes: Vec<NodeReadiness>,
     plan: Option<Plan>,
+    failures: Vec<String>,
+    differences: Vec<String>,
     error: Option<String>,
 }
 
@@ -51,6 +54,8 @@ struct Work<'a> {
     name: &'a str,
     console: Console,
     report: Report,
+    /// Set by the commit.
+    reader: Option<Reader>,
 }
 
 pub(super) fn run(
@@ -60,12 +65,13 @@ pub(super) fn run(
     name: &str,
 ) -> Result<i32, Fail> {
     let (host, console) = (Local(location.clone()), Console::new(parsed));
-    let mut work = Work { host, parsed, name, console, report: Report::default() };
+    let mut work = Work { host, parsed, name, console, report: Report::default(), reader: None };
     let result = await_join(location, &mut work.console).and_then(|()| match verb {
         "remove" => work.remove(),
         "reload" => work.reload(),
         _ => work.define(verb == "set"),
     });
+    let result = work.conclude(result);
     match &result {
         Ok(end) => work.report.result = *end,
         Err(fail) => work.report.error = Some(fail.message.clone()),
@@ -110,9 +116,22 @@ impl Work<'_> {
         Ok(!self.parsed.has("plan"))
     }
 
+    fn conclude(&mut self, result: Result<End, Fail>) -> Result<End, Fail> {
+        let Some(mut comparison) = self.reader.as_ref().map(Reader::compare) else { return result };
+        if self.report.result == End::Reverted {
+            // They are the actions of the revert.
+            comparison.differences.clear();
+        }
+        self.report.failures.clone_from(&comparison.failures);
+        self.report.differences.clone_from(&comparison.differences);
+        self.console.conclude_with(comparison, result)
+    }
+
     fn commit(&mut self, proposal: &Proposal) -> Result<(), Fail> {
+        let reader = Reader::begin(&self.host.0, proposal.announced.clone());
         let Written { number, deletion } =
             plans::commit::write(&self.host, read_cib(&self.host.0)?.into(), proposal)?;
+        self.reader = self.host.0.is_local().then_some(reader);
         number.iter().for_each(|it| self.console.line(&format!("Committed as change {it}.")));
         self.report.change = number;
         if let Some(deletion) = &deletion {
@@ -289,6 +308,10 @@ impl Work<'_> {
             "The cluster will",
             tasks.iter().map(|it| format!("reload {} on {}", it.unit, it.node)),
         );
+        let is_watched = watch.seen.is_managed(name);
+        let unwatched =
+            format!("The cluster does not monitor {name} now, so no check follows the reload.");
+        self.console.section("Warnings", (!is_watched).then_some(unwatched));
         if !self.may_continue(&format!("Reload {name}?"))? {
             return Ok(End::Planned);
         }
@@ -304,6 +327,10 @@ impl Work<'_> {
                 "{}\nFor a unit that cannot reload, run `crm resource restart {name}`.",
                 failures.join("\n")
             )));
+        }
+        if !is_watched || !watch.seen.is_managed(name) {
+            self.console.line(&format!("{name} is reloaded. Whether it still works is unknown."));
+            return Ok(End::Applied);
         }
         self.await_check(&mut watch, service).map(|()| End::Applied)
     }

@@ -172,7 +172,7 @@ impl Run<'_> {
             .map(|_| ResourceRole::Promoted);
         let op = Op::Move { resource, to: Some(node.into()), role, until: None };
         let proposal = plans::propose(&self.host, &seen.cib, vec![op], Force::No, &|| false)?;
-        let stopped = proposal.stopped().into_iter().map(|it| format!("{it} would stop."));
+        let stopped = proposal.stopped.iter().map(|it| format!("{it} would stop."));
         let mut reasons = Vec::from_iter(proposal.plan.unmet.iter().cloned().chain(stopped));
         let found = plans::arrivals::check(readiness, (&seen.cib, &seen.cib), &proposal.placement);
         reasons.extend(texts(
@@ -198,11 +198,10 @@ impl Run<'_> {
     /// `--force` does not apply: a test must never cost the quorum or another service.
     fn require_spare(&self, node: &str) -> Result<(), Fail> {
         let seen = &self.watch.seen;
-        let votes = seen.model.node(node).and_then(|it| admin::problems::votes_of(it.id?));
         let is_disabled = seen.model.status.fencing.enabled == Some(false);
         let why = is_disabled
             .then(|| "Fencing is disabled.".into())
-            .or_else(|| turns::obstacle(seen, node, votes.unwrap_or(1)));
+            .or_else(|| turns::obstacle(seen, node).map(|it| it.to_string()));
         why.map_or(Ok(()), |why| Err(failed(format!("The test cannot fence {node}. {why}"))))
     }
 

@@ -280,7 +280,7 @@ impl Work {
         let is_check = matches!(self.task.step, Step::Host(HostStep::CheckTurn(_)));
         let mut has_rival = false;
         let result = self.edit(cluster, |seen| {
-            let taken = turns::take_for_job(seen, name, 1, &job, absence);
+            let taken = turns::take_for_job(seen, name, &job, absence);
             has_rival = taken.is_err() && is_check && status::jobs::has_any(&seen.cib);
             match taken {
                 Ok(_) if absence == Absence::Restart && !turns::is_online(seen, name) => {

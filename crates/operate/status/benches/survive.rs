@@ -1,4 +1,4 @@
-//! Benchmarks the simulation of every one-node and two-node failure: `cargo bench -p scheduler
+//! Benchmarks the simulation of every one-node and two-node failure: `cargo bench -p status
 //! --bench survive [-- NODES RESOURCES]`. The default is 16 nodes and 500 resources, all running.
 
 #![allow(clippy::unwrap_used)]
@@ -7,8 +7,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Instant;
 
-use scheduler::survive::{Baseline, Quorum};
 use scheduler::{Input, PlanOptions};
+use status::forecast::Facts;
+use status::forecast::survival::Baseline;
 
 fn main() {
     let sizes: Vec<usize> = std::env::args().filter_map(|word| word.parse().ok()).collect();
@@ -28,7 +29,7 @@ fn main() {
         println!("{what:<28} {:>9.3} s", start.elapsed().as_secs_f64());
     }
     let start = Instant::now();
-    let study = Baseline::new(&cib, input, Quorum::Count);
+    let study = Baseline::new(&cib, input, Facts::default());
     // "rest" is the time to simulate the cluster until it is stable, before any failure.
     println!("{:<28} {:>9.3} s", "rest", start.elapsed().as_secs_f64());
     for failures in [1, 2] {
@@ -38,10 +39,11 @@ fn main() {
         std::thread::scope(|scope| {
             for _ in 0..threads {
                 scope.spawn(|| {
-                    let trial = study.simulator();
-                    while let Some(set) = sets.get(next.fetch_add(1, Ordering::Relaxed)) {
-                        lost.fetch_add(trial.try_set(set).lost.len(), Ordering::Relaxed);
-                    }
+                    study.simulate(|trial| {
+                        while let Some(set) = sets.get(next.fetch_add(1, Ordering::Relaxed)) {
+                            lost.fetch_add(trial.try_set(set).lost.len(), Ordering::Relaxed);
+                        }
+                    });
                 });
             }
         });

@@ -1,32 +1,36 @@
-//! Describes the result of a simulation.
+//! Describes a [`Forecast`] in the terms of a plan.
 
+use crate::comparison::{Announced, step};
 use crate::{NotRunning, Outcome};
 use cib::history::{Code, Entry};
 use status::model::build::{history, role_of};
 use status::model::{Location, ResourceRole};
 use std::collections::{BTreeMap, HashMap};
 
-use admin::insight::Report;
 use scheduler::text::base_id;
 use scheduler::whatif::{ExecutedAction, Locations};
+use status::forecast::Forecast;
 use xml::Element;
 
 /// What the cluster would do. The fields mean the same as in a [`Plan`](super::Plan).
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Forecast {
+pub struct Summary {
     pub steps: Vec<String>,
     pub in_the_end: Vec<Outcome>,
     pub not_running: Vec<NotRunning>,
     pub away_s: BTreeMap<String, f64>,
     pub fenced: Vec<String>,
+    pub(crate) actions: Vec<ExecutedAction>,
+    /// What the cluster would do without the change.
+    pub(crate) anyway: Vec<ExecutedAction>,
     /// False if the cluster would not become idle.
     pub stable: bool,
 }
 
-impl Forecast {
+impl Summary {
     /// `measured` is a CIB whose history has the durations of earlier actions.
-    pub fn of(report: &Report, measured: &Element) -> Forecast {
-        let end = &report.end;
+    pub fn of(forecast: &Forecast, measured: &Element) -> Summary {
+        let end = &forecast.end;
         let fenced: Vec<String> = end.fenced.iter().map(ToString::to_string).collect();
         let mut steps: Vec<String> = fenced.iter().map(|node| format!("fence {node}")).collect();
         // A resource has several monitors, and each is cancelled.
@@ -42,24 +46,30 @@ impl Forecast {
             from: locations(from),
             to: locations(to),
         };
-        let changes = report.changes.iter();
+        let changes = forecast.changes.iter();
         let mut in_the_end: Vec<Outcome> =
             changes.map(|it| outcome(&it.resource, it.what, &it.from, &it.to)).collect();
         for id in end.restarted.iter().map(|id| base_id(id)) {
             if !in_the_end.iter().any(|known| known.resource == id) {
-                let places = report.placement.of(id);
+                let places = forecast.placement.of(id);
                 in_the_end.push(outcome(id, "restarts", places, places));
             }
         }
-        let not_running = (report.stopped.iter())
-            .map(|(resource, why)| NotRunning { resource: resource.to_string(), why: why.clone() });
+        let not_running = (forecast.lost.iter())
+            .map(|it| NotRunning { resource: it.resource.to_string(), why: it.why.clone() });
         // The duration of fencing is not recorded, so there is no estimate that includes it.
         let away_s = match fenced.is_empty() {
             true => downtimes(&end.executed, &in_the_end, measured),
             false => BTreeMap::new(),
         };
         let not_running = not_running.collect();
-        Forecast { steps, in_the_end, not_running, away_s, fenced, stable: end.stable }
+        let (actions, anyway, stable) = (end.executed.clone(), Vec::new(), end.stable);
+        Summary { steps, in_the_end, not_running, away_s, fenced, actions, anyway, stable }
+    }
+
+    /// What the journal should show afterwards.
+    pub fn announced(&self) -> Announced {
+        Announced::new(&self.actions, self.fenced.iter().cloned()).with_unrelated(&self.anyway)
     }
 }
 
@@ -69,17 +79,6 @@ fn locations(places: &[<Locations as IntoIterator>::Item]) -> Vec<Location> {
         role: role_of(*role),
     };
     places.iter().map(location).collect()
-}
-
-fn step(action: &ExecutedAction) -> Option<String> {
-    let (resource, node) = (base_id(&action.resource), &action.node);
-    match action.task.as_str() {
-        "migrate_to" => None,
-        "cancel" => Some(format!("cancel the monitors of {resource} on {node}")),
-        "migrate_from" => Some(format!("migrate {resource} to {node}")),
-        "reload-agent" => Some(format!("reload {resource} on {node}")),
-        task => Some(format!("{task} {resource} on {node}")),
-    }
 }
 
 /// For each resource that stops and starts again, or is demoted and promoted again, the sum of the last durations of the actions from

@@ -1,0 +1,57 @@
+//! Shows how the cluster's actions have differed from a command's plan.
+
+use plans::comparison::{Comparison, Reader};
+use plans::jobs::{QUIET, Watch};
+
+use super::{Console, failed};
+use crate::output::Fail;
+
+/// How long a command without a job of its own follows its plan.
+const FOLLOW_LIMIT: std::time::Duration = std::time::Duration::from_secs(600);
+
+impl Console {
+    /// Prints the differences, and returns the failures of the plan's own actions.
+    pub(crate) fn differences(&self, comparison: Comparison) -> Vec<String> {
+        self.section("Differences from the plan", comparison.differences);
+        comparison.failures
+    }
+
+    /// Ends a command with the comparison. `result` is what it has found itself.
+    pub(crate) fn conclude<T>(&self, reader: &Reader, result: Result<T, Fail>) -> Result<T, Fail> {
+        self.conclude_with(reader.compare(), result)
+    }
+
+    pub(crate) fn conclude_with<T>(
+        &self,
+        comparison: Comparison,
+        result: Result<T, Fail>,
+    ) -> Result<T, Fail> {
+        let failures = self.differences(comparison);
+        match result {
+            _ if failures.is_empty() => result,
+            Ok(_) => Err(failed(format!("{FAILED}\n{}\n{ADVICE}", failures.join("\n")))),
+            Err(fail) => {
+                Err(Fail { message: format!("{}\n{}", fail.message, failures.join("\n")), ..fail })
+            }
+        }
+    }
+
+    /// Waits until the plan's actions are done, or the cluster is idle without them.
+    pub(crate) fn follow(&mut self, reader: &Reader, watch: &mut Watch) -> Result<(), Fail> {
+        let began = std::time::Instant::now();
+        while !reader.is_done() && !watch.seen.is_idle_for(QUIET) {
+            if began.elapsed() > FOLLOW_LIMIT || !watch.seen.model.status.live {
+                self.line("The cluster has not finished; `quorate status --watch` follows it.");
+                break;
+            }
+            if watch.seen.idle_for.is_none() {
+                self.waiting(&watch.seen.activity());
+            }
+            watch.update()?;
+        }
+        Ok(())
+    }
+}
+
+const FAILED: &str = "an action of the plan has failed.";
+const ADVICE: &str = "`quorate status` shows what to do.";
