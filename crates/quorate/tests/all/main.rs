@@ -10,6 +10,7 @@ mod completions;
 mod crm;
 mod crm_report;
 mod distributions;
+mod forecast;
 mod help;
 mod import;
 mod insight;
