@@ -46,6 +46,7 @@ mod nozzle;
 mod outage;
 mod pages;
 mod planned;
+mod plans;
 mod pload;
 mod progress;
 pub(crate) mod random_faults;
@@ -122,6 +123,7 @@ const SCENARIOS: &[Scenario] = &[
     ("text", "control characters, invalid files, full disks", text::run),
     ("changes", "several administrators change the configuration; nothing acknowledged is lost", changes::run),
     ("planned", "planned work, also when its command or node is lost", planned::run),
+    ("plans", "commands show their plans, refuse harm, and report failed actions", plans::run),
     ("turn", "the turn with interrupted commands, backups, roles and a power cut", turn::run),
     ("files", "tools and pcs that change a CIB_file", files::run),
     ("remote", "remote nodes and guests: tools, moves, failures; mixed with Debian's", remote::run),
@@ -192,6 +194,7 @@ const NEEDS: &[(&str, &str)] = &[
     ("bundles", "containers"),
     ("host-events", "su, mounts and links of its own"),
     ("quick-reset", "fence agents at their fixed paths"),
+    ("plans", "fence agents at their fixed paths"),
     ("database", "several user accounts"),
     ("turn", "several user accounts"),
     ("update", "several user accounts"),
