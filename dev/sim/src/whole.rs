@@ -23,6 +23,8 @@ mod facts;
 mod faults;
 mod fencing;
 mod findings;
+#[cfg(test)]
+mod forecasts;
 mod goals;
 mod groups;
 mod host_events;
