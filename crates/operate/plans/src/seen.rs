@@ -160,10 +160,16 @@ impl Seen {
         NotRunning { resource: id.clone(), why }
     }
 
+    /// The votes of a member of the ring. Without names in its node list, the engine knows only ids.
+    pub(crate) fn votes_of(&self, node: &str) -> Option<u32> {
+        let voters = self.voters.as_ref()?;
+        voters.of(node).or_else(|| voters.of(&self.model.node(node)?.id?.to_string()))
+    }
+
     /// Why the cluster [cannot decide](Self::can_decide), to follow "Waiting for".
     pub(crate) fn why_undecided(&self) -> String {
         let is_starting = |it: &Node| {
-            let is_in_ring = self.voters.as_ref().is_some_and(|all| all.of(&it.name).is_some());
+            let is_in_ring = self.votes_of(&it.name).is_some();
             it.state == NodeState::Joining || is_in_ring && it.state != NodeState::Online
         };
         match self.model.status.dc.as_ref().filter(|_| self.model.status.live) {

@@ -265,9 +265,10 @@ fn steps(cluster: &Cluster, named: &[Node], force: bool) -> Result<Vec<Parts>, E
 fn require_quorum_without(nodes: &[Node]) -> Result<(), Error> {
     // Without resources and a witness, quorum returns with the new file, and nothing stops.
     let matters = |it: &Voters| it.has_witness() || !base::paths::is_engine_only();
-    let names = Vec::from_iter(nodes.iter().map(|it| it.name.clone()));
-    match admin::problems::voters().filter(matters).and_then(|it| refusal::quorum_loss(&it, &names))
-    {
+    let Some(voters) = admin::problems::voters().filter(matters) else { return Ok(()) };
+    // Without names in its node list, the engine knows only ids.
+    let name = |it: &Node| voters.of(&it.name).map_or(it.id.to_string(), |_| it.name.clone());
+    match refusal::quorum_loss(&voters, &Vec::from_iter(nodes.iter().map(name))) {
         Some(harm) => Err(Error::NotYet(format!(
             "nothing was changed. {} {}",
             harm.reason(),

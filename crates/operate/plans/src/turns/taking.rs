@@ -120,7 +120,7 @@ pub fn take(seen: &Seen, request: &Request) -> Result<Element> {
         keeps_standby: earlier.keeps_standby && is_in_standby,
         holder: request.holder.clone(),
         timeout_s: request.timeout_s,
-        votes: seen.voters.as_ref().and_then(|it| it.of(node)).unwrap_or(1),
+        votes: seen.votes_of(node).unwrap_or(1),
         is_forced: request.is_forced,
         expected: planned.filter(|it| it.running > 0).map(expect).collect(),
         ..earlier.at(Stage::Draining, seen.now)
