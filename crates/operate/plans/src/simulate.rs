@@ -82,7 +82,7 @@ impl Prediction {
 }
 
 /// An agent sets its promotion score once it runs. Gives a score to the promotable clones that run
-/// nowhere and have none, so that the simulation promotes them. Returns a note for each.
+/// nowhere and have none, or only negative ones, so that the simulation promotes them. Returns a note for each.
 fn assume_promotion_scores(cib: &mut Element, was: &ClusterState, input: Input) -> Vec<Problem> {
     let is_promotable =
         |it: &Element| it.get("name") == Some("promotable") || it.name() == "master";
@@ -98,7 +98,8 @@ fn assume_promotion_scores(cib: &mut Element, was: &ClusterState, input: Input) 
         else {
             continue;
         };
-        let has_score = state.nodes.iter().any(|node| node.attrs.get(&name).is_some());
+        let has_score = (state.nodes.iter())
+            .any(|it| it.attrs.get(&name).is_some_and(|it| !it.starts_with('-')));
         let runs = leaves.iter().any(|leaf| !state.rscs[*leaf].active.is_empty());
         let was_enabled = was.find_resource(id).is_some_and(|old| !was.is_disabled(old));
         if has_score || runs || was_enabled || state.is_disabled(clone) {
@@ -107,9 +108,9 @@ fn assume_promotion_scores(cib: &mut Element, was: &ClusterState, input: Input) 
         for node in cib.child_or_new("status").children_mut() {
             let pair =
                 Element::new("nvpair").with("id", &name).with("name", &name).with("value", "1");
-            node.child_or_new("transient_attributes")
-                .child_or_new("instance_attributes")
-                .push(pair);
+            let set = node.child_or_new("transient_attributes").child_or_new("instance_attributes");
+            set.retain_children(|it| it.get("name") != Some(&name));
+            set.push(pair);
         }
         let text =
             format!("The plan assumes that the agent of {id} allows a promotion on any node.");
@@ -169,6 +170,7 @@ fn simulate(
         prepend(&mut forecast.end, first);
     }
     let mut summary = Summary::of(&forecast, before);
+    summary.confirmed_off = events.node_down;
     if !summary.actions.is_empty() {
         summary.anyway = forecaster.after_change(&was.cib).end.executed;
     }

@@ -23,6 +23,8 @@ pub struct Summary {
     pub(crate) actions: Vec<ExecutedAction>,
     /// What the cluster would do without the change.
     pub(crate) anyway: Vec<ExecutedAction>,
+    /// The journal records a confirmation as a fencing.
+    pub(crate) confirmed_off: Vec<String>,
     /// False if the cluster would not become idle.
     pub stable: bool,
 }
@@ -63,13 +65,15 @@ impl Summary {
             false => BTreeMap::new(),
         };
         let not_running = not_running.collect();
-        let (actions, anyway, stable) = (end.executed.clone(), Vec::new(), end.stable);
-        Summary { steps, in_the_end, not_running, away_s, fenced, actions, anyway, stable }
+        let (actions, stable) = (end.executed.clone(), end.stable);
+        let rest = Summary::default();
+        Summary { steps, in_the_end, not_running, away_s, fenced, actions, stable, ..rest }
     }
 
     /// What the journal should show afterwards.
     pub fn announced(&self) -> Announced {
-        Announced::new(&self.actions, self.fenced.iter().cloned()).with_unrelated(&self.anyway)
+        let fenced = self.fenced.iter().chain(&self.confirmed_off).cloned();
+        Announced::new(&self.actions, fenced).with_unrelated(&self.anyway)
     }
 }
 
