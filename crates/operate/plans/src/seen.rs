@@ -160,10 +160,15 @@ impl Seen {
         NotRunning { resource: id.clone(), why }
     }
 
-    /// The votes of a member of the ring. Without names in its node list, the engine knows only ids.
-    pub(crate) fn votes_of(&self, node: &str) -> Option<u32> {
+    /// What the engine calls a member of the ring. Without names in its node list, that is the id.
+    pub(crate) fn voter_name(&self, node: &str) -> Option<String> {
+        let id = self.model.node(node).and_then(|it| it.id).map(|it| it.to_string());
         let voters = self.voters.as_ref()?;
-        voters.of(node).or_else(|| voters.of(&self.model.node(node)?.id?.to_string()))
+        [node.to_owned()].into_iter().chain(id).find(|it| voters.of(it).is_some())
+    }
+
+    pub(crate) fn votes_of(&self, node: &str) -> Option<u32> {
+        self.voters.as_ref()?.of(&self.voter_name(node)?)
     }
 
     /// Why the cluster [cannot decide](Self::can_decide), to follow "Waiting for".

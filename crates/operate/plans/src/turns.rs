@@ -13,7 +13,7 @@ mod taking;
 mod tests;
 
 pub use ending::{cancel, report, undrain};
-pub use for_job::{drain_for_job, end_for_job, take_for_job};
+pub use for_job::{drain_for_job, end_for_job, removal_obstacle, take_for_job};
 pub use forced::{can_drain_by_force, drain_by_force, unmanaged_on};
 pub use here::{Here, this_process};
 pub use need::{Hindrance, Obstacle, is_online, obstacle, unready, warnings};

@@ -255,6 +255,13 @@ fn steps(cluster: &Cluster, named: &[Node], force: bool) -> Result<Vec<Parts>, E
     let is_quorate = Quorum::connect().and_then(|mut quorum| quorum.is_quorate()) == Ok(true);
     let steps = Situation { listed, running: &running, is_quorate }.plan(&named, force)?;
     cluster.require(&select(&running))?;
+    // Without Pacemaker, no resource starts.
+    if let Ok(watch) = Watch::open(&CibLocation::local())
+        && let Some(why) = (listed.iter().filter(|it| named.contains(&it.id)))
+            .find_map(|it| turns::removal_obstacle(&watch.seen, &it.name))
+    {
+        return Err(Error::NotYet(format!("nothing was changed. {}", why.trim_end_matches('.'))));
+    }
     if let Some(first) = steps.first().filter(|_| !force) {
         require_quorum_without(&select(&first.removed))?;
     }
@@ -268,7 +275,7 @@ fn require_quorum_without(nodes: &[Node]) -> Result<(), Error> {
     let Some(voters) = admin::problems::voters().filter(matters) else { return Ok(()) };
     // Without names in its node list, the engine knows only ids.
     let name = |it: &Node| voters.of(&it.name).map_or(it.id.to_string(), |_| it.name.clone());
-    match refusal::quorum_loss(&voters, &Vec::from_iter(nodes.iter().map(name))) {
+    match refusal::quorum_loss(&voters.during_removal(), &Vec::from_iter(nodes.iter().map(name))) {
         Some(harm) => Err(Error::NotYet(format!(
             "nothing was changed. {} {}",
             harm.reason(),

@@ -1,5 +1,8 @@
 //! The turn of a job of the node service that restarts or removes a node.
 
+use std::cell::LazyCell;
+
+use scheduler::services::Exempt;
 use status::jobs::{Job, Unreadable};
 use status::model::{NodeKind, NodeState};
 use status::problems::Kind;
@@ -9,9 +12,9 @@ use xml::Element;
 use super::need::{self, Hindrance};
 use super::standby;
 use super::taking::DEFAULT_TIMEOUT_S;
-use crate::Seen;
-use crate::refusal::Harm;
+use crate::refusal::{Harm, quorum_loss};
 use crate::trial::Trial;
+use crate::{Seen, staying};
 
 /// The CIB in which `job` holds the turn for the node.
 ///
@@ -59,7 +62,39 @@ pub fn take_for_job(
     if !is_harmless {
         check(seen, node, absence)?;
     }
+    if absence == Absence::Removal {
+        check_votes_of_removal(seen, node)?;
+    }
     Ok(cib)
+}
+
+fn check_votes_of_removal(seen: &Seen, node: &str) -> Result<(), Hindrance> {
+    let leaving = seen.voters.as_ref().zip(seen.voter_name(node));
+    if let Some(harm) = leaving.and_then(|(all, name)| quorum_loss(&all.during_removal(), &[name]))
+    {
+        return Err(Hindrance::Needed(format!("{} {}", harm.reason(), harm.way_out())));
+    }
+    Ok(())
+}
+
+/// Why the node cannot be removed, whether it runs or not: a resource that belongs to it would start
+/// on another node.
+pub fn removal_obstacle(seen: &Seen, node: &str) -> Option<String> {
+    let mut cib = seen.cib.clone();
+    standby::set(&mut cib, node, true).ok()?;
+    let drained = staying::reaction(&cib, seen.now).end;
+    let mut own = drained.state.services();
+    own.retain(|_, why| *why == Some(Exempt::OwnNodeAway));
+    let mut cib = Element::clone(&drained.cib);
+    let stays = |it: &Element| it.get("uname") != Some(node);
+    cib.child_or_new("configuration").child_or_new("nodes").retain_children(stays);
+    cib.child_or_new("status").retain_children(stays);
+    let removed = LazyCell::new(|| staying::reaction(&cib, seen.now).placement);
+    let (id, other) = own.keys().find_map(|id| Some((id, &removed.of(id).first()?.0)))?;
+    Some(format!(
+        "{id} belongs to {node}, but would start on {other}, because a constraint does not apply \
+         without its node. Stop or delete {id} first."
+    ))
 }
 
 /// The CIB in which a node that `job` restarts or removes is in standby, or `None` once it runs nothing.

@@ -322,3 +322,13 @@ fn a_node_is_drained_for_its_removal_unless_a_service_needs_it() {
     assert!(matches!(drain(&back), Err(Hindrance::Needed(_))));
     assert_eq!(Turn::of(&end_for_job(&seen(&back), "j")), Ok(None));
 }
+
+#[test]
+fn a_removal_does_not_hand_a_nodes_own_resource_to_another() {
+    let own = "primitive data ocf:t:Data\nlocation own data resource-discovery=exclusive 0: n2";
+    let obstacle = |text: &str| removal_obstacle(&seen(&running(text)), "n2");
+    let refusal = obstacle(own).unwrap();
+    assert!(refusal.starts_with("data belongs to n2, but would start on"), "{refusal}");
+    let by_rule = own.replace("exclusive 0: n2", "never rule -inf: #uname ne n2");
+    assert_eq!(obstacle(&by_rule), None);
+}

@@ -111,6 +111,13 @@ impl Voters {
         self.witness.as_ref().map_or(&[], |it| &it.cut_off)
     }
 
+    /// While the node list changes, each node needs its own connection to the witness.
+    #[must_use]
+    pub fn during_removal(&self) -> Voters {
+        let witness = self.witness.clone().map(|it| Reach { is_shared: false, ..it });
+        Voters { witness, ..self.clone() }
+    }
+
     /// Whether the partition has quorum without these nodes, which are names or ids.
     pub fn keep_quorum_without(&self, nodes: &[String]) -> bool {
         let events = Events { leaving: nodes.to_vec(), ..Events::default() };
