@@ -84,8 +84,8 @@ pub(super) fn all() -> Vec<Configuration> {
         of(
             "a test system that gives way",
             plain(2),
-            "primitive test DUMMY meta quorate-expendable=true\nlocation never test -inf: n1\n\
-             colocation apart -inf: test a\norder first Optional: test:stop a:start",
+            "primitive test DUMMY meta quorate-expendable=true critical=false\n\
+             location never test -inf: n1\ncolocation apart -inf: test a\norder first Optional: test:stop a:start",
             ("a", "a"),
         ),
         of(

@@ -80,6 +80,8 @@ struct Plan {
     steps: Vec<String>,
     /// `None` if nothing is meant to move.
     placement: Option<Placement>,
+    /// Whether it says that an agent has yet to set the promotion scores.
+    assumes_scores: bool,
 }
 
 impl From<Prediction> for Plan {
@@ -88,6 +90,7 @@ impl From<Prediction> for Plan {
             announced: summary.announced(),
             steps: summary.steps,
             placement: Some(forecast.placement),
+            assumes_scores: false,
         }
     }
 }
@@ -169,6 +172,10 @@ impl Run {
             self.has_failed = true;
             return has_own_failure.then_some(()).ok_or(format!("nothing has failed: {found:?}"));
         }
+        if plan.assumes_scores && !found.differences.is_empty() {
+            // The agent has chosen another node, and the command has printed that.
+            return Ok(());
+        }
         let mut wrong = found.differences;
         let unplanned = site.acted.iter().filter(|(action, id, node)| match action.as_str() {
             "migrate_to" => false,
@@ -208,7 +215,10 @@ impl Run {
         self.site.run_for(seconds(2));
         self.finish(|_| false)?;
         let plans::Proposal { announced, plan, placement, .. } = proposal;
-        self.compare(&Plan { announced, steps: plan.steps, placement: Some(placement) })
+        let assumes_scores =
+            plan.warnings.iter().any(|it| it.contains("allows a promotion on any"));
+        let placement = Some(placement);
+        self.compare(&Plan { announced, steps: plan.steps, placement, assumes_scores })
     }
 
     fn perform(&mut self, effect: &Effect) {
@@ -305,15 +315,29 @@ impl Run {
         self.site.await_idle();
         let seen = self.site.seen().unwrap();
         let restarts = command == node_jobs::Command::Token && seen.model.status.fencing.watchdog;
-        let drained = (command == node_jobs::Command::Leave)
-            .then(|| turns::drain_for_job(seen, &format!("n{}", last + 1), "j").ok().flatten());
+        let (node, leaves) = (format!("n{}", last + 1), command == node_jobs::Command::Leave);
+        if leaves && turns::removal_obstacle(seen, &node).is_some() {
+            self.has_refused = true;
+            return Ok(());
+        }
+        let drained = leaves.then(|| turns::drain_for_job(seen, &node, "j").ok().flatten());
         let plan = drained.flatten().map(|cib| self.predict(&cib)).unwrap_or_default();
         self.begin();
         self.site.node_jobs.start(&self.site.cluster, 0, command);
         self.site.run_for(ROUND);
         let mut has_lost_quorum = false;
         let has_ended = self.site.wait_for(|site| {
-            has_lost_quorum |= !site.cluster.is_quorate(0);
+            let mut staying = site.cluster.all().filter(|at| restarts || *at == 0);
+            has_lost_quorum |= !staying.any(|at| site.cluster.is_quorate(at));
+            // The cluster ends the turn of a node that has restarted.
+            let here = Here { node: TARGET.into(), boot: "0".into(), is_command_gone: false };
+            match site.seen().map(|seen| takeover::due(seen, &here)) {
+                Some(Some(step)) if restarts => site.watch.perform(&mut site.cluster, step),
+                None if restarts && !site.watch.is_writing() => {
+                    site.watch = Watch::new(&site.cluster, 0)
+                }
+                _ => {}
+            }
             site.node_jobs.finish(&mut site.cluster).is_empty()
         });
         if has_lost_quorum || !has_ended {
@@ -359,8 +383,11 @@ fn cross(every: usize) {
         counts.lock().unwrap()
             [usize::from(run.has_refused) + 2 * usize::from(run.has_failed && !run.has_refused)] +=
             1;
-        // Only a live node cannot be confirmed to be off.
+        // A live node cannot be confirmed to be off, and one with resources of its own cannot leave.
+        let keeps_node = configuration.text.contains("resource-discovery=exclusive")
+            && matches!(command, Command::OnAllNodes(node_jobs::Command::Leave));
         let is_sound = matches!(state, State::Healthy | State::OneActionAtATime)
+            && !keeps_node
             && !matches!(command, Command::Plan(ops) if matches!(ops[..], [Op::ConfirmOff { .. }]));
         match is_sound && (run.has_refused || run.has_failed) {
             true => Err(format!("{}: it refuses or fails in a healthy cluster", name(case))),
