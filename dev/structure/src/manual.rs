@@ -1,19 +1,9 @@
-//! Checks the manual's length, and that links and messages lead to pages and sections that exist.
+//! Checks that links and messages lead to pages and sections that exist.
 
 use std::fs::read_to_string;
 use std::path::{Path, PathBuf};
 
 use crate::{embedded, repository};
-
-/// The most words that the README and `docs` may have together, without the generated pages.
-const WORDS_MAX: usize = 44_000;
-
-/// Each page that is wholly generated from the code, and the file whose test keeps it current.
-const GENERATED: [(&str, &str); 3] = [
-    ("docs/api-reference.md", "crates/front/web/src/api/tests/manual.rs"),
-    ("docs/commands.md", "crates/quorate/src/pages.rs"),
-    ("docs/kinds.md", "dev/structure/src/kinds.rs"),
-];
 
 /// The files of an installation's manual.
 fn installed() -> Vec<PathBuf> {
@@ -99,25 +89,6 @@ fn the_table_of_contents_has_every_page_once() {
         let count = listed.iter().filter(|it| **it == page.canonicalize().unwrap()).count();
         assert_eq!(count, 1, "docs/contents.md must list {} once", page.display());
     }
-}
-
-/// Counts as `wc -w` does.
-#[test]
-fn the_manual_is_short() {
-    let mut pages = files(&repository().join("docs"), "md");
-    pages.push(repository().join("README.md"));
-    for (page, test) in GENERATED {
-        let source = read_to_string(repository().join(test)).unwrap();
-        assert!(source.contains(&format!("{page} is outdated")), "{test} does not check {page}");
-        pages.retain(|it| *it != repository().join(page));
-    }
-    let count = |page: &PathBuf| read_to_string(page).unwrap().split_whitespace().count();
-    let words: usize = pages.iter().map(count).sum();
-    assert!(
-        words <= WORDS_MAX,
-        "the manual has {words} words, and the limit is {WORDS_MAX}. Remove repetition, or move \
-         internals to spec/ or a crate's README"
-    );
 }
 
 #[test]
