@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use admin::moves;
 use serde::{Deserialize, Serialize};
+use status::forecast::Forecast;
 use status::jobs::Job;
 use status::last_test::{self, LastTest, TestResult};
 use status::model::{self, Resource, ResourceState, Time};
@@ -155,9 +156,14 @@ impl FailoverTest {
         }
         let (mut next, mut moved) = (self.clone(), seen.cib.clone());
         self.prefer(seen, &mut moved, Some(node));
-        let changes = staying::reaction(&moved, seen.now).changes;
+        let Forecast { changes, given_up, .. } = staying::reaction(&moved, seen.now);
         let others = changes.iter().filter_map(|it| seen.model.resource(&it.resource));
         others.for_each(|it| next.involve(seen, it));
+        // An expendable resource may give way to the service.
+        let own = leaves(seen, &self.resource);
+        next.involved.retain(|Involved { count: Count { resource, .. }, .. }| {
+            given_up.iter().all(|it| it != resource) || own.iter().any(|it| it.id == *resource)
+        });
         next.enter(seen, Stage::Moving(node.into()), Some(node))
     }
 
