@@ -1,5 +1,6 @@
 //! The `sbd` level, as the manual page of crmsh 5 describes it. [`setup::sbd`] does the work.
 
+use admin::review::Force;
 use admin::source::CibLocation;
 use cib::settings::Values;
 use setup::sbd::{self, Disks, Question, Report, Request, State};
@@ -13,7 +14,8 @@ const PARTS: [&str; 3] = ["disk_metadata", "sysconfig", "property"];
 
 pub(crate) fn run(location: &CibLocation, cmd: SbdCmd, name: &str, args: &[String]) -> Outcome {
     let words = Vec::from_iter(args.iter().map(String::as_str));
-    let change = |request: Request| sbd::change(&request, &console::info).map_err(String::from);
+    let change =
+        |request: Request| sbd::change(&request, Force::Yes, &console::info).map_err(String::from);
     let disks = |words: &[&str]| {
         let all = words.iter().flat_map(|it| it.split(';')).filter(|it| !it.is_empty());
         all.map(str::to_owned).collect()

@@ -265,6 +265,6 @@ fn undo_change(location: &CibLocation, parsed: &Parsed) -> Result<CrmExit, Fail>
     let lines = summarize(&after, &before, &secrets::of(&[&before, &after]));
     lines.iter().chain(&left).for_each(|line| console.line(&format!("    {line}")));
     let Some(reader) = reader else { return Ok(CrmExit::Ok) };
-    let followed = console.follow(&reader, &mut Watch::open(location)?);
+    let followed = console.follow(&reader, &mut Watch::open(location)?, crate::work::FOLLOW_LIMIT);
     console.conclude(&reader, followed).map(|()| CrmExit::Ok)
 }

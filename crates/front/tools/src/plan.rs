@@ -202,7 +202,6 @@ fn report(
         predicted.summary.steps.iter().filter(is_requested).filter(|_| !effects.is_empty());
     // The estimate is 0 if no earlier action shows how long one takes.
     let away = predicted.summary.away_s.iter().filter(|(_, seconds)| **seconds >= 0.05);
-    let is_restart = predicted.summary.steps.iter().any(|step| step.starts_with("restart "));
     let sections = [
         ("This would change (nothing was changed now)", changes),
         ("This would be done (nothing was done now)", requests.cloned().collect()),
@@ -217,14 +216,7 @@ fn report(
     ];
     let sections = sections.iter().filter(|(_, lines)| !lines.is_empty());
     let text = sections.map(|(title, lines)| format!("{title}:\n  {}\n\n", lines.join("\n  ")));
-    let reaction = whatif::text(&predicted.forecast, false);
-    // The command does a restart itself, so the simulation has no action for it.
-    let reaction = if is_restart {
-        reaction.replace("The cluster has nothing to do.\n\n", "")
-    } else {
-        reaction
-    };
-    text.collect::<String>() + &reaction
+    text.collect::<String>() + &whatif::text(&predicted.forecast, false)
 }
 
 #[cfg(test)]

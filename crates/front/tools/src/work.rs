@@ -22,6 +22,7 @@ use plans::{ErrorKind, NotRunning, Outcome, Plan, Summary};
 use xml::Element;
 
 use crate::output::{Fail, print_error, print_escaped};
+pub(crate) use outcome::FOLLOW_LIMIT;
 
 /// Parses `args`, and reports the error of `work`.
 fn run(command: Command, args: &[String], work: impl FnOnce(&Parsed) -> Result<i32, Fail>) -> i32 {

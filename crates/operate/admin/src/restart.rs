@@ -15,6 +15,7 @@ use scheduler::model::Variant;
 use scheduler::summary::Item;
 use scheduler::whatif::{self, Placement, SettleOptions};
 use status::{View, clock};
+use xml::Element;
 
 use crate::cluster::Cluster;
 use crate::error::AdminError;
@@ -76,6 +77,25 @@ pub fn affected(cluster: &Cluster, resource: &str) -> Result<Vec<(String, String
         Restart { resource, node: None, deadline: Instant::now(), is_interrupted: &|| false };
     let stops = Plan::of(cluster, &request)?.stops;
     Ok(stops.iter().map(|(rsc_id, node)| (rsc_id.to_string(), node.to_string())).collect())
+}
+
+/// The CIB with the temporary change by which a restart stops the resource.
+///
+/// # Errors
+/// The resource is not running.
+pub fn while_stopped(cib: &Element, resource: &str) -> Result<Element, AdminError> {
+    // A CIB from which ACLs have removed parts would not validate.
+    let upgraded = Element::clone(&scheduler::upgrade::upgrade(&cib.clone().into()));
+    let mut copy = Cluster::of_document(upgraded.with("validate-with", "none").into(), "plan")?;
+    let request =
+        Restart { resource, node: None, deadline: Instant::now(), is_interrupted: &|| false };
+    TemporaryStop::for_restart(&copy, &request)?.0.begin(&mut copy, &mut |_| {})?;
+    copy.refresh()?;
+    let mut stopped = cib.clone();
+    if let Some(changed) = copy.view.cib.child("configuration") {
+        stopped.child_or_new("configuration").clone_from(changed);
+    }
+    Ok(stopped)
 }
 
 /// A resource that the caller restarts by setting its target role, and the checks of each step.

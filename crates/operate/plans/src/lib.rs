@@ -46,6 +46,7 @@ pub mod turns;
 pub mod unit_tasks;
 pub mod validate;
 mod warnings;
+pub mod whole_cluster;
 
 pub use draft::{confirm_off_warning, fencing_warning, may_operate};
 pub use effects::Effect;

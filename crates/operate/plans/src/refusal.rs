@@ -36,7 +36,9 @@ impl Asked {
             Op::Fence { node, .. } => Some(node.clone()),
             _ => None,
         }));
-        let stops = !ops.iter().any(keeps_services);
+        let only_restarts =
+            !ops.is_empty() && ops.iter().all(|op| matches!(op, Op::Restart { .. }));
+        let stops = !only_restarts && !ops.iter().any(keeps_services);
         Asked { stops, absent: fenced.clone(), fenced }
     }
 }

@@ -1,14 +1,14 @@
 //! Predicts what the cluster does after a commit.
 
-use crate::TOOL;
+mod restart;
+
 use crate::refusal::{self, Asked, Harm};
-use crate::{Effect, NotRunning, Op, Outcome, Summary, changed_objects, summary, warnings};
+use crate::{Effect, NotRunning, Op, Summary, changed_objects, warnings};
 use status::forecast::{Facts, Forecast, Forecaster, Voters};
-use status::model::{Location, Time, build};
+use status::model::{Time, build};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use admin::cluster::Cluster;
 use scheduler::text::base_id;
 use scheduler::whatif::{Events, ExecutedAction, Settled};
 use scheduler::{ClusterState, Input};
@@ -36,8 +36,19 @@ impl Prediction {
     /// change is meant to achieve. The resources of `stops` [stop](crate::stops) first.
     pub fn new(
         stops: &[String],
-        (before, after): (&Element, &Element),
+        change: (&Element, &Element),
         ops: &[Op],
+        effects: &[Effect],
+        known: (Input, Option<Voters>),
+        secrets: &Secrets,
+    ) -> Prediction {
+        Prediction::with_goal(stops, change, (ops, &Asked::of(ops)), effects, known, secrets)
+    }
+
+    pub(crate) fn with_goal(
+        stops: &[String],
+        (before, after): (&Element, &Element),
+        (ops, asked): (&[Op], &Asked),
         effects: &[Effect],
         (input, voters): (Input, Option<Voters>),
         secrets: &Secrets,
@@ -59,7 +70,7 @@ impl Prediction {
         let forecaster = Forecaster::new(&was, input, &facts);
         let (summary, forecast) =
             simulate(before, (&was, &forecaster), (stopped, cib), effects, &objects);
-        let mut harms = refusal::harms((&was, &facts), &forecaster, &forecast, &Asked::of(ops));
+        let mut harms = refusal::harms((&was, &facts), &forecaster, &forecast, asked);
         for harm in &mut harms {
             if let Harm::Stop { loss, .. } = harm {
                 loss.why = secrets.redact(&loss.why);
@@ -98,11 +109,14 @@ fn assume_promotion_scores(cib: &mut Element, was: &ClusterState, input: Input) 
         else {
             continue;
         };
-        let has_score = (state.nodes.iter())
+        // What a lost node had does not count.
+        let has_score = (state.nodes.iter().filter(|it| !it.unclean))
             .any(|it| it.attrs.get(&name).is_some_and(|it| !it.starts_with('-')));
-        let runs = leaves.iter().any(|leaf| !state.rscs[*leaf].active.is_empty());
+        let mut active = leaves.iter().flat_map(|leaf| &state.rscs[*leaf].active);
+        let runs = active.any(|node| !state.nodes[*node].unclean);
         let was_enabled = was.find_resource(id).is_some_and(|old| !was.is_disabled(old));
-        if has_score || runs || was_enabled || state.is_disabled(clone) {
+        let could_start = was_enabled && (was.quorate || !state.quorate);
+        if has_score || runs || could_start || state.is_disabled(clone) {
             continue;
         }
         for node in cib.child_or_new("status").children_mut() {
@@ -169,7 +183,14 @@ fn simulate(
     if let Some(first) = stopped {
         prepend(&mut forecast.end, first);
     }
+    let mut restarted = Vec::new();
+    for effect in effects {
+        if let Effect::Restart { resource } = effect {
+            forecast = restart::after(forecast, resource, forecaster, &mut restarted);
+        }
+    }
     let mut summary = Summary::of(&forecast, before);
+    restart::join_steps(&mut summary.steps, &restarted);
     summary.confirmed_off = events.node_down;
     if !summary.actions.is_empty() {
         summary.anyway = forecaster.after_change(&was.cib).end.executed;
@@ -179,11 +200,6 @@ fn simulate(
     requested.retain(|it| !summary.fenced.contains(it));
     summary.fenced.extend(requested);
     add_not_started(&mut summary, &forecast, &named);
-    for effect in effects {
-        if let Effect::Restart { resource } = effect {
-            add_restart(&mut summary, &forecast, resource, before);
-        }
-    }
     (summary, forecast)
 }
 
@@ -228,36 +244,6 @@ fn add_not_started(summary: &mut Summary, forecast: &Forecast, named: &BTreeSet<
             .not_running
             .extend(reasons.map(|(id, why)| NotRunning { resource: id.into(), why }));
     }
-}
-
-fn add_restart(summary: &mut Summary, forecast: &Forecast, resource: &str, measured: &Element) {
-    let cluster = Cluster::of_document(forecast.end.cib.clone(), TOOL);
-    let affected = cluster.and_then(|cluster| admin::restart::affected(&cluster, resource));
-    let affected = affected.unwrap_or_default();
-    let each = |task: &'static str| {
-        affected.iter().map(move |(id, node)| ExecutedAction {
-            node: node.into(),
-            task: task.into(),
-            resource: id.into(),
-        })
-    };
-    let executed: Vec<ExecutedAction> = each("stop").rev().chain(each("start")).collect();
-    for (id, node) in affected {
-        summary.steps.push(format!("restart {id} on {node}"));
-        if !summary.in_the_end.iter().any(|known| known.resource == id) {
-            let places = forecast.placement.of(&id).iter();
-            let at: Vec<Location> = places
-                .map(|(node, role)| Location {
-                    node: node.to_string(),
-                    role: build::role_of(*role),
-                })
-                .collect();
-            let what = "restarts".to_owned();
-            summary.in_the_end.push(Outcome { resource: id, what, from: at.clone(), to: at });
-        }
-    }
-    summary.away_s.extend(summary::downtimes(&executed, &summary.in_the_end, measured));
-    summary.actions.extend(executed);
 }
 
 /// A cleanup includes the whole group or clone that contains the resource.

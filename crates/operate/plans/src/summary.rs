@@ -87,7 +87,7 @@ fn locations(places: &[<Locations as IntoIterator>::Item]) -> Vec<Location> {
 
 /// For each resource that stops and starts again, or is demoted and promoted again, the sum of the last durations of the actions from
 /// its stop to its start. Independent actions run in parallel, so this is an upper estimate.
-pub(crate) fn downtimes(
+fn downtimes(
     executed: &[ExecutedAction],
     outcomes: &[Outcome],
     measured: &Element,

@@ -106,6 +106,7 @@ pub(crate) fn command() -> Command {
             value("name", ' ', "ID", "the resource id of the device"),
             value("timeout", ' ', "SECONDS", "the limit for each call of a slow agent (default 60)"),
             value("watchdog", ' ', "DEVICE|DRIVER", "for `watchdog` and `sbd`, which restart one node at a time (default: a hardware watchdog)"),
+            flag("force", 'f', "continue even if the cluster will then fence a node, or stop a service"),
         ]),
         cli::command("add-witness", "get a deciding vote from a witness").args(witness()).args([
             value("algorithm", ' ', "ffsplit|lms", "with lms, the last node continues alone (default: ffsplit)"),
@@ -263,17 +264,15 @@ fn planner(command: &str) -> Option<Planner> {
         "join" => plan_join,
         "leave" => plan_leave,
         "remove" => |args| remove::plan_removal(&args.words, args.force, &print_removal),
-        "stop" => |args| {
-            let nodes = names(&check_stop(args)?.running).unwrap_or_default();
-            let steps = ["stop all services, and Pacemaker", "stop corosync"];
-            Ok(Plan::of_steps(&format!("stop the cluster on {nodes}"), steps))
-        },
+        "stop" => |args| Ok(check_stop(args)?.plan()),
         "rename" => |args| rename::plan(args.first()),
         "rotate-key" => |_| rotate::plan().map(|(plan, ring)| plan.and(key_effects(ring).lines())),
         "add-fence" => |args| match args.words.first().map(String::as_str) {
             None => Ok(Plan::default().and(fence::propose().lines())),
-            Some("watchdog" | "sbd") => sbd::plan_change(&sbd_request(args), &print_line),
-            _ => Ok(test_device(args)?.plan()),
+            Some("watchdog" | "sbd") => {
+                sbd::plan_change(&sbd_request(args), args.force.into(), &print_line)
+            }
+            _ => test_device(args)?.plan(args.force.into()),
         },
         "add-witness" => |args| witness::plan_install(&witness_request(args)?, Change::Add),
         "replace-witness" => |args| witness::plan_install(&witness_request(args)?, Change::Replace),
@@ -290,7 +289,7 @@ fn print_plan(plan: Plan) {
 }
 
 fn print_line(text: &str) {
-    println!("{text}");
+    println!("{}", base::text::escape_lines(text));
 }
 
 fn print_removal(progress: Progress<'_>) {
@@ -352,11 +351,13 @@ fn perform(args: &Args) -> Result<(), Error> {
             witness::install(&witness_request(args)?, change).map(|done| println!("{done}"))
         }
         "remove-witness" => witness::remove().map(|done| println!("{done}")),
-        "force-quorum" => witness::force_quorum(|checks| {
-            println!("{checks}");
-            if args.yes { Ok(()) } else { confirm("Have you verified all of this") }
-        })
-        .map(|done| println!("{done}")),
+        "force-quorum" => {
+            let verify = |checks: &str| {
+                println!("{}", base::text::escape_lines(checks));
+                if args.yes { Ok(()) } else { confirm("Have you verified all of this") }
+            };
+            witness::force_quorum(verify, &print_line)
+        }
         "qdevice-condition" => witness::qdevice::condition(),
         "sbd-start" => sbd::restart::before_start(),
         "sbd-restart" => sbd::restart::perform(first),
@@ -380,6 +381,7 @@ fn stop_cluster(args: &Args) -> Result<(), Error> {
         confirm("Stop all services, and the cluster on all nodes")?;
     }
     let stop = check_stop(args)?;
+    stop.warnings().iter().for_each(|it| eprintln!("quorate cluster: warning: {it}"));
     println!("stopping {}", names(&stop.running).unwrap_or_default());
     stop.perform()?;
     println!("The cluster has stopped. To start it, run `crm cluster start` on each node.");
@@ -658,8 +660,10 @@ fn test_device(args: &Args) -> Result<fence::Tested, Error> {
 fn add_fence(args: &Args) -> Result<(), Error> {
     match args.words.first().map(String::as_str) {
         None => print!("{}", fence::propose()),
-        Some("watchdog" | "sbd") => sbd::change(&sbd_request(args), &print_line)?,
-        Some(_) => print!("{}", test_device(args)?.add()?),
+        Some("watchdog" | "sbd") => {
+            sbd::change(&sbd_request(args), args.force.into(), &print_line)?
+        }
+        Some(_) => test_device(args)?.add(args.force.into(), &print_line)?,
     }
     Ok(())
 }

@@ -7,6 +7,7 @@ use plans::comparison::{Announced, Comparison, Reader};
 
 use crate::host::ThisHost;
 use crate::plan::{Plan, drains};
+use crate::reaction::with_failures;
 
 /// Passes the notes about finished steps to `note`. What the job waits for goes to standard error.
 pub(crate) fn printer(note: &dyn Fn(&str)) -> impl Fn(Progress<'_>) {
@@ -38,13 +39,7 @@ pub(crate) fn run_until(
     if result.is_ok() && !returns {
         differences.iter().for_each(|it| note(&format!("differs from the plan: {it}")));
     }
-    match (result, failures.join(" ")) {
-        (result, failures) if failures.is_empty() => result,
-        (Ok(()), failures) => Err(Error::PartlyDone(format!(
-            "the change is made, but an action has failed. {failures} `quorate status` shows what to do"
-        ))),
-        (Err(error), failures) => Err(Error::PartlyDone(format!("{error}. {failures}"))),
-    }
+    with_failures(result, &failures)
 }
 
 pub(crate) fn run_with_notes(

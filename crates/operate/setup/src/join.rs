@@ -143,6 +143,7 @@ pub(crate) fn plan(host: &str, code: &JoinCode, role: Role) -> Result<Plan, Erro
     };
     Ok(Plan::of_steps(&format!("join {} to the cluster of {host}", machine::name()), steps).and([
         "The cluster checks the code, and this host's name and addresses, only when it joins.",
+        "It then probes all resources here, starts clones, and may move services to this host.",
     ]))
 }
 

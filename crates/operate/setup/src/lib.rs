@@ -34,6 +34,7 @@ pub mod links;
 mod machine;
 pub mod message;
 mod plan;
+mod reaction;
 #[cfg(test)]
 mod recorded_tests;
 mod remote;

@@ -51,11 +51,16 @@ pub(crate) fn drains(job: &Job) -> Vec<(&str, Summary)> {
 }
 
 fn drain_lines((node, summary): &(&str, Summary)) -> Vec<String> {
+    summary_lines(&format!("To drain {node} now, the cluster will:"), summary)
+}
+
+/// Empty if the cluster does nothing.
+pub(crate) fn summary_lines(title: &str, summary: &Summary) -> Vec<String> {
     let down =
         summary.not_running.iter().map(|it| format!("leave {} stopped: {}", it.resource, it.why));
     let lines =
         Vec::from_iter(summary.steps.iter().cloned().chain(down).map(|it| format!("  {it}")));
-    let title = (!lines.is_empty()).then(|| format!("To drain {node} now, the cluster will:"));
+    let title = (!lines.is_empty()).then(|| title.to_owned());
     title.into_iter().chain(lines).collect()
 }
 

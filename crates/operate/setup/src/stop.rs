@@ -13,9 +13,12 @@ use member::nodes::{Node, names};
 use member::published::Published;
 use member::stop::{Request, State};
 use member::{Answer, Cluster, Error, Question};
+use plans::{Seen, whole_cluster};
 use programs::wait;
 
 use crate::machine::TOOL;
+use crate::plan::Plan;
+use crate::reaction::Reaction;
 use crate::units;
 
 const COROSYNC: &str = "corosync.service";
@@ -29,13 +32,14 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(3600);
 /// A stop that all running nodes can perform. Nothing has changed yet.
 pub struct Stop {
     cluster: Cluster,
+    reaction: Reaction,
     pub running: Vec<Node>,
     /// The nodes outside the ring, which the stop does not reach.
     pub absent: Vec<Node>,
 }
 
 impl Stop {
-    /// `force` accepts a job in progress, and a lost node that is not fenced.
+    /// `force` accepts a job in progress, a lost node that is not fenced, and a fencing.
     pub fn check(force: Force) -> Result<Stop, Error> {
         let mut cluster = Cluster::connect()?;
         let (running, absent): (Vec<_>, Vec<_>) =
@@ -61,16 +65,41 @@ impl Stop {
             };
             wait::until(JOB_TIMEOUT, POLL_INTERVAL, check).flatten()?;
         }
-        Ok(Stop { cluster, running, absent })
+        let predict =
+            |seen: &Seen| whole_cluster::stop(seen, &admin::secrets::of(&[&seen.cib])).ok();
+        let reaction = Reaction::predict(predict).permitted(force)?;
+        Ok(Stop { cluster, reaction, running, absent })
+    }
+
+    pub(crate) fn plan(&self) -> Plan {
+        let title = format!("stop the cluster on {}", names(&self.running).unwrap_or_default());
+        let plan = Plan::of_steps(&title, ["stop all services, and Pacemaker", "stop corosync"]);
+        plan.and(self.reaction.lines()).and(self.warnings())
+    }
+
+    /// The fencings, and the resources that the cluster will not stop.
+    pub(crate) fn warnings(&self) -> Vec<String> {
+        let active = self.reaction.active();
+        let stay = (!active.is_empty()).then(|| {
+            format!(
+                "These resources are unmanaged or blocked, and keep running: {}.",
+                active.join(", ")
+            )
+        });
+        self.reaction.fencing_notes().into_iter().chain(stay).collect()
     }
 
     /// Returns when all engines have stopped. The nodes do not depend on this process.
     pub fn perform(self) -> Result<(), Error> {
-        let Stop { mut cluster, running, .. } = self;
+        let Stop { cluster, reaction, running, .. } = self;
+        reaction.until_stop(|| Stop::stop_all(cluster, &running))
+    }
+
+    fn stop_all(mut cluster: Cluster, running: &[Node]) -> Result<(), Error> {
         let mut request = Request::Begin { last: cluster.own() };
         let poll = || {
             let question = Question::Stop(std::mem::replace(&mut request, Request::Report));
-            match cluster.ask_some(&running, &question, REPLY_TIMEOUT) {
+            match cluster.ask_some(running, &question, REPLY_TIMEOUT) {
                 Ok(answers) => judge(states(answers)),
                 Err(why) => Break(Err(Error::Unknown(format!(
                     "cannot follow the stop: {why}. Check `crm cluster status` on each node"

@@ -4,6 +4,7 @@
 
 use std::time::Duration;
 
+use admin::review::Force;
 use corosync_client::measurements::Measurements;
 use doctor::apply::{NodeReport, Nodes};
 use member::job::{Job, recipes};
@@ -56,7 +57,7 @@ impl Nodes for LiveNodes {
         let Plan(lines) = match timeout_ms {
             Some(ms) => Plan::of_job(|cluster| job(cluster, ms))?,
             None if sbd::is_used() => {
-                sbd::plan_change(&sbd::Request::default(), &|step| eprintln!("{step}"))?
+                sbd::plan_change(&sbd::Request::default(), Force::Yes, &|step| eprintln!("{step}"))?
             }
             None => Plan::default(),
         };
@@ -65,7 +66,7 @@ impl Nodes for LiveNodes {
 
     fn adapt_fencing(&mut self) -> Result<(), String> {
         if sbd::is_used() {
-            sbd::change(&sbd::Request::default(), &|step| eprintln!("{step}"))?;
+            sbd::change(&sbd::Request::default(), Force::Yes, &|step| eprintln!("{step}"))?;
         }
         Ok(())
     }

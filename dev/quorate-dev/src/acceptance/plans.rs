@@ -108,6 +108,15 @@ fn failed_start(runner: &mut Runner) {
         .fails()
         .check();
     repair(runner);
+    let line = "crm configure location first vm 50: pacemaker01 && quorate drain && \
+                touch /run/lab/vm.migrate_from.pacemaker01 && quorate jobs cancel";
+    runner
+        .step("jobs cancel fails with the return of a service", 1, line)
+        .has(&["The turn of pacemaker01 has ended", "live migration of vm failed on pacemaker01"])
+        .fails()
+        .check();
+    runner.step("  the preference is deleted", 1, "crm configure delete first").check();
+    repair(runner);
 }
 
 fn refusals(runner: &mut Runner) {

@@ -234,6 +234,11 @@ fn start_outdated(runner: &mut Runner) -> io::Result<()> {
     let unconfirmed =
         runner.step("  forcing needs a confirmation", 1, "quorate cluster force-quorum");
     unconfirmed.fails().has(&["are powered off*02", "--yes"]).check();
+    runner
+        .step("  its plan has the forecast", 1, "quorate cluster force-quorum --plan")
+        .has(&["Plan: force quorum", "The cluster will:", "start * on pacemaker01"])
+        .eventually()
+        .check();
     runner.step("  it is forced", 1, FORCE).has(&["this partition has quorum. If"]).check();
     runner.step("  it is the DC", 1, "crm_mon -1").has(&[has_dc]).eventually().check();
     start(runner, 2)?;

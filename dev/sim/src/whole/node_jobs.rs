@@ -55,6 +55,12 @@ impl NodeJobs {
         self.terminals.push(Terminal::new(at, self.commands, command));
     }
 
+    /// False if the latest command was refused, or its job has failed.
+    #[cfg(test)]
+    pub fn has_last_succeeded(&self) -> bool {
+        self.shared.rules.results.get(&::member::job::JobId(self.commands)) == Some(&Ok(()))
+    }
+
     fn lose_terminals(&mut self, cluster: &mut Cluster) {
         self.terminals.drain(..).for_each(|mut it| it.disconnect(cluster));
     }

@@ -101,8 +101,15 @@ pub(super) fn read(cluster: &mut Cluster, at: usize) -> Option<(View, Vec<Proble
 
 /// The events in the journals that a node can read.
 pub(super) fn timeline(cluster: &Cluster, at: usize) -> Vec<events::Event> {
+    events_of(cluster, ring_of(cluster, at).into_iter().filter(|it| cluster.responds(*it)))
+}
+
+pub(super) fn events_of(
+    cluster: &Cluster,
+    hosts: impl Iterator<Item = usize>,
+) -> Vec<events::Event> {
     let (mut records, mut ids) = (Vec::new(), std::collections::BTreeSet::new());
-    for host in ring_of(cluster, at).into_iter().filter(|it| cluster.responds(*it)) {
+    for host in hosts {
         let all = cluster.hosts[host].journal.records.iter();
         records.extend(all.filter(|it| ids.insert(it.event.id)).cloned());
     }

@@ -1,5 +1,6 @@
 //! `crm cluster init`: creates a one-node cluster on this host, with crmsh's defaults.
 
+use admin::review::Force;
 use admin::source::CibLocation;
 use admin::ssh::{Ssh, Streams};
 use programs::Program;
@@ -79,7 +80,7 @@ pub(super) fn run(location: &CibLocation, args: &Args) -> Result<Result<(), Stri
             return Err("the sbd stage requires -s or -S".into());
         }
         Some(Stage::Sbd) if create::is_running() => {
-            sbd::change(&sbd_request(args), &console::info).map_err(String::from)
+            sbd::change(&sbd_request(args), Force::Yes, &console::info).map_err(String::from)
         }
         Some(Stage::Sbd) => sbd::write(&sbd_request(args)).map_err(String::from),
         Some(Stage::Cluster) => require_stopped("cluster")

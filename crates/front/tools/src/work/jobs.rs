@@ -4,6 +4,7 @@ use admin::source::CibLocation;
 use base::text::escape_line;
 use cli::{Command, Parsed, flag, operand};
 use member::published::{Ended, Published};
+use plans::comparison::Reader;
 use plans::deletion::Deletion;
 use plans::failover_test::FailoverTest;
 use plans::jobs::Step;
@@ -17,9 +18,11 @@ use status::jobs::{self, Job, PREFIX};
 use status::model::Time;
 use status::turn::Turn;
 
-use super::{Console, failed};
+use super::{Console, FOLLOW_LIMIT, failed};
 use crate::output::{Fail, print_best_effort, print_error};
 
+/// An action that hangs is a common reason to cancel, and the administrator must attend to it.
+const LIMIT_IF_BUSY: std::time::Duration = std::time::Duration::from_secs(3);
 const NOT_MADE: &str = "The change is not made, and its resources may run again.";
 
 pub fn command() -> Command {
@@ -70,16 +73,17 @@ pub fn main(location: &CibLocation, args: &[String]) -> i32 {
             }
             return Ok(0);
         }
-        let (job, console) = (select(&all, parsed)?, Console::new(parsed));
+        let (job, mut console) = (select(&all, parsed)?, Console::new(parsed));
         let is_forced = parsed.has("force");
         if parsed.has("plan") {
             return show_cancel(location, job, of_nodes.as_ref() == Some(job), parsed).map(|()| 0);
         }
-        console.line(&match of_nodes.as_ref() == Some(job) {
-            true => member::cancel(&job.id, is_forced, &|text| console.line(text))
-                .map_err(|error| failed(error.to_string()))?,
-            false => cancel(location, job, is_forced)?,
-        });
+        if of_nodes.as_ref() == Some(job) {
+            let result = member::cancel(&job.id, is_forced, &|text| console.line(text));
+            console.line(&result.map_err(|error| failed(error.to_string()))?);
+        } else {
+            cancel(location, job, is_forced, &mut console)?;
+        }
         Ok(0)
     })
 }
@@ -143,8 +147,13 @@ fn checked(seen: &Seen, step: &Step, is_forced: bool) -> Result<Option<Summary>,
     Ok(Some(predicted.summary))
 }
 
-/// Cancels a job in the CIB, and returns what has happened.
-fn cancel(location: &CibLocation, job: &JobSummary, is_forced: bool) -> Result<String, Fail> {
+/// Cancels a job in the CIB, and compares what the cluster does next with the plan.
+fn cancel(
+    location: &CibLocation,
+    job: &JobSummary,
+    is_forced: bool,
+    console: &mut Console,
+) -> Result<(), Fail> {
     let mut watch = super::watch(location)?;
     loop {
         let seen = &watch.seen;
@@ -161,11 +170,18 @@ fn cancel(location: &CibLocation, job: &JobSummary, is_forced: bool) -> Result<S
             return Err(failed("the job has ended by itself; nothing was changed"));
         }
         let (step, result) = undoing(seen, &job.id, is_forced)?;
-        checked(seen, &step, is_forced)?;
-        match (step, result) {
-            (Step::Change(_, cib), _) if !watch.write(&cib)? => watch.update()?,
-            (_, result) => return Ok(result),
+        let announced = checked(seen, &step, is_forced)?.unwrap_or_default().announced();
+        let reader = Reader::begin(location, announced);
+        let limit = if seen.idle_for.is_some() { FOLLOW_LIMIT } else { LIMIT_IF_BUSY };
+        if let Step::Change(_, cib) = step
+            && !watch.write(&cib)?
+        {
+            watch.update()?;
+            continue;
         }
+        console.line(&result);
+        let followed = console.follow(&reader, &mut watch, limit);
+        return console.conclude(&reader, followed);
     }
 }
 

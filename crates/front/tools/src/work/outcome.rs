@@ -1,13 +1,15 @@
 //! Shows how the cluster's actions have differed from a command's plan.
 
+use std::time::Duration;
+
 use plans::comparison::{Comparison, Reader};
-use plans::jobs::{QUIET, Watch};
+use plans::jobs::Watch;
 
 use super::{Console, failed};
 use crate::output::Fail;
 
 /// How long a command without a job of its own follows its plan.
-const FOLLOW_LIMIT: std::time::Duration = std::time::Duration::from_secs(600);
+pub(crate) const FOLLOW_LIMIT: Duration = Duration::from_secs(600);
 
 impl Console {
     /// Prints the differences, and returns the failures of the plan's own actions.
@@ -37,17 +39,14 @@ impl Console {
     }
 
     /// Waits until the plan's actions are done, or the cluster is idle without them.
-    pub(crate) fn follow(&mut self, reader: &Reader, watch: &mut Watch) -> Result<(), Fail> {
-        let began = std::time::Instant::now();
-        while !reader.is_done() && !watch.seen.is_idle_for(QUIET) {
-            if began.elapsed() > FOLLOW_LIMIT || !watch.seen.model.status.live {
-                self.line("The cluster has not finished; `quorate status --watch` follows it.");
-                break;
-            }
-            if watch.seen.idle_for.is_none() {
-                self.waiting(&watch.seen.activity());
-            }
-            watch.update()?;
+    pub(crate) fn follow(
+        &mut self,
+        reader: &Reader,
+        watch: &mut Watch,
+        limit: Duration,
+    ) -> Result<(), Fail> {
+        if !reader.follow(watch, limit, &mut |what| self.waiting(what))? {
+            self.line("The cluster has not finished; `quorate status --watch` follows it.");
         }
         Ok(())
     }

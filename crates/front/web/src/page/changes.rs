@@ -117,7 +117,10 @@ pub fn result(context: Context<'_>, plan: &Plan, commit: &Commit, events: &[Even
         _ if !commit.errors.is_empty() && commit.errors == plan.unmet => {
             "Committed, but without the intended effect.".to_owned()
         }
-        _ if !commit.errors.is_empty() => "The commit failed in part.".to_owned(),
+        // A service that is down matters more than the action that has failed.
+        down if !commit.errors.is_empty() && (down.is_empty() || !commit.at_rest) => {
+            "The commit failed in part.".to_owned()
+        }
         _ if !commit.at_rest => "Committed. The cluster is executing the plan.".to_owned(),
         [] => "Done.".to_owned(),
         [only] => format!("Committed, but {} does not run.", only.resource),

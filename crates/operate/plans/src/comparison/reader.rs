@@ -1,12 +1,18 @@
 //! Reads the events that follow a commit.
 
+use std::time::{Duration, Instant};
+
 use admin::history::timeline;
 use admin::source::{CibLocation, OpenMode};
 use events::{EventId, Filter, Journal, Kind};
 use status::model::Failure;
 
 use super::{Announced, Comparison};
+use crate::jobs::{QUIET, Watch};
 use crate::{Seen, TOOL};
+
+/// The CIB records a new quorum a moment after the engine has it.
+const QUORUM_DELAY: Duration = Duration::from_secs(3);
 
 /// Create it just before the commit.
 pub struct Reader {
@@ -63,6 +69,27 @@ impl Reader {
     pub fn is_done(&self) -> bool {
         let records = self.filter().ok().and_then(|it| Journal::local().read(&it).ok());
         self.announced.is_done(&records.unwrap_or_default())
+    }
+
+    /// Waits until the plan's actions are done, or the cluster is idle without them. Returns false
+    /// if the cluster has not finished within `limit`, or has no quorum.
+    pub fn follow(
+        &self,
+        watch: &mut Watch,
+        limit: Duration,
+        waiting: &mut dyn FnMut(&str),
+    ) -> crate::error::Result<bool> {
+        let began = Instant::now();
+        while !self.is_done() && !watch.seen.is_idle_for(QUIET) {
+            if began.elapsed() > if watch.seen.model.status.live { limit } else { QUORUM_DELAY } {
+                return Ok(false);
+            }
+            if watch.seen.idle_for.is_none() {
+                waiting(&watch.seen.activity());
+            }
+            watch.update()?;
+        }
+        Ok(true)
     }
 
     /// Call it when the cluster has reacted.

@@ -6,13 +6,16 @@ use std::path::Path;
 use std::time::Duration;
 
 use admin::change;
+use admin::review::Force;
 use admin::source::{CibLocation, OpenMode, Source};
 use agents::class::{AgentName, Class};
 use agents::exit_status::Ended;
 use agents::fence::outcome_of;
 use agents::find::AgentDirs;
 use agents::run;
+use cib::merge;
 use member::Error;
+use plans::{Seen, whole_cluster};
 use status::coverage::Known;
 use xml::Element;
 
@@ -23,6 +26,7 @@ pub mod host;
 
 use crate::machine::{self, TOOL};
 use crate::plan::Plan;
+use crate::reaction::Reaction;
 use added::Added;
 use device::{Device, Request};
 
@@ -98,14 +102,39 @@ pub struct Tested {
 }
 
 impl Tested {
-    pub fn add(mut self) -> Result<Added, Error> {
-        change::commit(&mut self.source, &self.before, &self.after).map_err(Error::refused)?;
-        Ok(self.added)
+    fn reaction(&self, force: Force) -> Result<Reaction, Error> {
+        reaction_to(force, |now| merge::merge(&self.before, &self.after, now).ok())
     }
 
-    pub(crate) fn plan(&self) -> Plan {
-        self.added.plan()
+    /// `note` receives the result, and what differs from the plan.
+    pub(crate) fn add(mut self, force: Force, note: &dyn Fn(&str)) -> Result<(), Error> {
+        let reaction = self.reaction(force)?;
+        reaction.fencing_notes().iter().for_each(|it| note(it));
+        reaction.follow(note, || {
+            change::commit(&mut self.source, &self.before, &self.after).map_err(Error::refused)?;
+            self.added.to_string().lines().for_each(note);
+            Ok(())
+        })
     }
+
+    pub(crate) fn plan(&self, force: Force) -> Result<Plan, Error> {
+        Ok(self.added.plan().and(self.reaction(force)?.lines()))
+    }
+}
+
+/// `edit` returns the current CIB with the new fencing.
+///
+/// # Errors
+/// The cluster would fence a node or stop a service, and the command is not forced.
+pub(crate) fn reaction_to(
+    force: Force,
+    edit: impl FnOnce(&Element) -> Option<Element>,
+) -> Result<Reaction, Error> {
+    let predict = |seen: &Seen| {
+        let after = edit(&seen.cib)?;
+        Some(whole_cluster::new_fencing(seen, &after, &admin::secrets::of(&[&seen.cib, &after])))
+    };
+    Reaction::predict(predict).permitted(force)
 }
 
 /// Tests a device for the cluster. The first four arguments are those of [`Request::read`].

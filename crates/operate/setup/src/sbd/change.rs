@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use admin::review::Force;
 use cib::settings::{HAVE_WATCHDOG, NO_QUORUM_POLICY, NoQuorum, Values};
 use corosync_conf::file;
 use corosync_conf::text::Conf;
@@ -10,7 +11,8 @@ use corosync_conf::timeouts::Timeouts;
 use member::job::Job;
 use member::job::recipes::{self, SbdOrder};
 use member::sbd::{
-    Change, Disks, Edit, Plan, Question, Report, Request, State, check_votes, why_sbd_must_run,
+    Change, Disks, Edit, Plan, Question, Report, Request, State, check_votes, options,
+    why_sbd_must_run,
 };
 use member::{Answer, Cluster, Error};
 use pacemaker_client::sbd::DiskTimeouts;
@@ -72,15 +74,30 @@ fn plan(cluster: &mut Cluster, request: &Request, conf: &[u8]) -> Result<(Plan, 
     Ok((plan, change))
 }
 
+/// Each restart has its own forecast. This is the one for the fencing that is enabled afterwards.
+fn check_fencing(change: &Change, force: Force, progress: Progress) -> Result<(), Error> {
+    let edit = |cib: &Element| {
+        let mut cib = cib.clone();
+        let mut edits = [&change.first_edit].into_iter().chain(&change.last_edit);
+        edits.try_for_each(|it| it.apply(&mut cib).map(drop)).ok()?;
+        // The DC sets this when it runs sbd.
+        options::set_option(&mut cib, [HAVE_WATCHDOG.name(); 2], Some("true"));
+        Some(cib)
+    };
+    fence::reaction_to(force, edit)?.fencing_notes().iter().for_each(|it| progress(it));
+    Ok(())
+}
+
 /// `result` describes the state after the job.
 fn job(
     cluster: &mut Cluster,
-    request: &Request,
+    (request, force): (&Request, Force),
     progress: Progress,
     result: &mut String,
 ) -> Result<Job, Error> {
     let start = cluster.start();
     let (plan, change) = plan(cluster, request, &start.conf)?;
+    check_fencing(&change, force, progress)?;
     for (node, settings) in &plan.restarts {
         let is_software = settings.watchdog.driver.as_deref() == Some(SOFTDOG);
         let weak = if is_software { ", which fails if the kernel hangs" } else { "" };
@@ -95,17 +112,21 @@ fn job(
 
 pub(crate) fn plan_change(
     request: &Request,
+    force: Force,
     progress: Progress,
 ) -> Result<crate::plan::Plan, Error> {
     let mut result = String::new();
-    let plan = crate::plan::Plan::of_job(|cluster| job(cluster, request, progress, &mut result))?;
+    let plan =
+        crate::plan::Plan::of_job(|cluster| job(cluster, (request, force), progress, &mut result))?;
     Ok(plan.and([format!("Afterwards, {result}.")]))
 }
 
 /// Sets sbd up, or changes it. Nodes whose settings change restart, one at a time.
-pub fn change(request: &Request, progress: Progress) -> Result<(), Error> {
+pub fn change(request: &Request, force: Force, progress: Progress) -> Result<(), Error> {
     let mut result = String::new();
-    jobs::run_with_notes(progress, |cluster| job(cluster, request, progress, &mut result))?;
+    jobs::run_with_notes(progress, |cluster| {
+        job(cluster, (request, force), progress, &mut result)
+    })?;
     progress(&result);
     let without = added::without_device(&read_cib()?);
     if !without.is_empty() {

@@ -3,15 +3,14 @@
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use admin::source::{Call, CibLocation, OpenMode, call};
+use admin::source::{CibLocation, OpenMode};
 use base::NodeId;
-use cib::ResultCode;
 use corosync_client::CsError;
 use corosync_conf::file;
 use member::Error;
 use member::nodes::{self, names};
 use member::stop::{Request, State};
-use xml::Element;
+use plans::whole_cluster::put_all_in_standby;
 
 use super::barrier::Barrier;
 use super::{COROSYNC, STOP_TIMEOUT};
@@ -102,8 +101,9 @@ fn stop() -> Result<(), Error> {
 }
 
 fn stop_pacemaker() -> Result<(), Error> {
+    let open = || CibLocation::local().open(TOOL, OpenMode::ReadWrite);
     if units::is_active(PACEMAKER)
-        && let Err(rc) = put_all_in_standby()
+        && let Err(rc) = open().and_then(|mut it| put_all_in_standby(&mut it))
     {
         eprintln!("cannot put the nodes in standby: {rc}. Services may move before they stop");
     }
@@ -113,34 +113,4 @@ fn stop_pacemaker() -> Result<(), Error> {
         Ok(_) => Err("Pacemaker still runs; `quorate status` shows what it waits for".into()),
         Err(_) => Ok(()),
     }
-}
-
-/// Otherwise services would move to the node that begins last. It is a single change, and of
-/// transient attributes, which each node's Pacemaker erases when it starts.
-fn put_all_in_standby() -> Result<(), ResultCode> {
-    let mut source = CibLocation::local().open(TOOL, OpenMode::ReadWrite)?;
-    let data = standby_of(&source.document()?);
-    let call = Call {
-        op: "cib_modify",
-        section: Some("status"),
-        data: Some(&data),
-        options: call::QUORUM_OVERRIDE,
-        host: None,
-    };
-    let rc = source.call(&call)?.rc;
-    if rc == ResultCode::OK { Ok(()) } else { Err(rc) }
-}
-
-/// The resources of remote nodes stop together with their connections.
-fn standby_of(cib: &Element) -> Element {
-    let states = cib.child("status").into_iter().flat_map(|it| it.children_named("node_state"));
-    let ids = states.filter(|it| it.get("remote_node") != Some("true")).filter_map(Element::id);
-    let standby = |id: &str| {
-        let pair = Element::new("nvpair").with("id", format!("status-{id}-standby"));
-        let set = Element::new("instance_attributes").with("id", format!("status-{id}"));
-        let set = set.with_child(pair.with("name", "standby").with("value", "on"));
-        let attributes = Element::new("transient_attributes").with("id", id).with_child(set);
-        Element::new("node_state").with("id", id).with_child(attributes)
-    };
-    ids.map(standby).fold(Element::new("status"), Element::with_child)
 }

@@ -11,6 +11,7 @@ use corosync_conf::text::Conf;
 use member::Error;
 use member::nodes::{Node, names};
 use member::{Cluster, Question};
+use plans::{Seen, whole_cluster};
 use witness::TROUBLE_KEY;
 use witness::conf::Device;
 use witness::wire::Denial;
@@ -18,6 +19,7 @@ use witness::wire::Denial;
 use super::change::{TIMEOUT, await_flag};
 use super::settings::is_ours;
 use crate::plan::Plan;
+use crate::reaction::Reaction;
 
 /// A partition that lacks quorum, and could be given the vote.
 struct Partition {
@@ -25,8 +27,9 @@ struct Partition {
     engine: Votequorum,
     device: Device,
     members: Vec<Node>,
-    /// What the administrator must verify.
+    /// What the administrator must verify, and what the cluster will do.
     checks: String,
+    reaction: Reaction,
 }
 
 fn failed(error: CsError) -> String {
@@ -67,7 +70,11 @@ fn check() -> Result<Option<Partition>, Error> {
          The configuration and the replicated data here are recent enough. Later changes on those nodes are missing.\n\
          When they return, the configuration with more changes replaces the other. To keep this one, raise admin_epoch (witness.md)."
     );
-    Ok(Some(Partition { cluster, engine, device, members, checks }))
+    let predict =
+        |seen: &Seen| Some(whole_cluster::forced_quorum(seen, &admin::secrets::of(&[&seen.cib])));
+    let reaction = Reaction::predict(predict);
+    let checks = [vec![checks], reaction.lines()].concat().join("\n");
+    Ok(Some(Partition { cluster, engine, device, members, checks, reaction }))
 }
 
 pub(crate) fn plan_forced_quorum() -> Result<Plan, Error> {
@@ -81,17 +88,32 @@ pub(crate) fn plan_forced_quorum() -> Result<Plan, Error> {
     Ok(Plan::of_steps("force quorum", steps).and(checks.lines()))
 }
 
-/// `confirm` gets what the administrator must verify.
+/// `confirm` gets what the administrator must verify, and `note` the result.
 pub(crate) fn force_quorum(
     confirm: impl FnOnce(&str) -> Result<(), Error>,
-) -> Result<String, Error> {
-    let Some(Partition { mut cluster, mut engine, device, members, checks }) = check()? else {
-        return Ok("this partition has quorum; nothing was changed".into());
+    note: &dyn Fn(&str),
+) -> Result<(), Error> {
+    let Some(Partition { cluster, engine, device, members, checks, reaction }) = check()? else {
+        note("this partition has quorum; nothing was changed");
+        return Ok(());
     };
     confirm(&checks)?;
-    cluster.ask(&members, &Question::ForceVote(members.clone()), TIMEOUT)?;
+    reaction.follow(note, || {
+        give_vote(cluster, engine, &device, &members)?;
+        note("this partition has quorum. If it cannot fence a missing node, run `stonith_admin --confirm NODE`");
+        Ok(())
+    })
+}
+
+fn give_vote(
+    mut cluster: Cluster,
+    mut engine: Votequorum,
+    device: &Device,
+    members: &[Node],
+) -> Result<(), Error> {
+    cluster.ask(members, &Question::ForceVote(members.to_vec()), TIMEOUT)?;
     let limit = TIMEOUT + device.client.timeout * 2;
-    if let Some(names) = await_flag(&members, FLAG_QDEVICE_CAST_VOTE, true, limit) {
+    if let Some(names) = await_flag(members, FLAG_QDEVICE_CAST_VOTE, true, limit) {
         check_no_holder()?;
         return Err(format!(
             "{names} got no vote: the membership has changed, or the witness refuses. See \
@@ -104,12 +126,12 @@ pub(crate) fn force_quorum(
     if info.total_votes < info.quorum {
         engine.set_expected(info.total_votes).map_err(failed)?;
     }
-    if await_flag(&members, FLAG_QUORATE, true, TIMEOUT).is_some() {
+    if await_flag(members, FLAG_QUORATE, true, TIMEOUT).is_some() {
         return Err(Error::PartlyDone(
             "this partition has the vote, but no quorum; `quorate status` says why".into(),
         ));
     }
-    Ok("this partition has quorum. If it cannot fence a missing node, run `stonith_admin --confirm NODE`".into())
+    Ok(())
 }
 
 /// The witness would refuse, too. This check only spares the question and the wait.

@@ -1,10 +1,12 @@
 //! A simulated cluster with a terminal, and the truth about what its hosts have done.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 use std::time::Duration;
 
 use ::admin::source::CibLocation;
 use base::Time;
+use cib::journal::Journal;
 use crm_language::embedded::{self, Format, Scope};
 use plans::Seen;
 use rand::SeedableRng;
@@ -24,6 +26,8 @@ use crate::whole::report;
 use crate::whole::watch::Watch;
 
 pub(super) const ROUND: Duration = millis(500);
+/// The id of the device that `add-fence` adds.
+pub(super) const ADDED_DEVICE: &str = "added";
 const LIMIT: Duration = seconds(400);
 
 pub(super) struct Site {
@@ -152,14 +156,16 @@ impl Site {
 
     pub fn host(&mut self) -> Terminal {
         let now = self.seen().unwrap().now;
-        Terminal { voters: self.facts().voters, now }
+        Terminal { voters: self.facts().voters, now, journal: None }
     }
 
     /// Where the hosts differ from `placement`. Only the cluster nodes count, and no fence device
     /// or connection, because no agent runs for them.
     pub fn differences(&self, placement: &Placement) -> Vec<String> {
         let mut found = Vec::new();
-        let has_agent = |id: &str| !["f", "f1", "f2", "f3", "f4", "f5", "dump", "n9"].contains(&id);
+        let has_agent = |id: &str| {
+            !["f", "f1", "f2", "f3", "f4", "f5", ADDED_DEVICE, "dump", "n9"].contains(&id)
+        };
         for (host, machine) in self.cluster.hosts.iter().zip(&self.cluster.machines) {
             let is_here = |id: &&str| placement.of(id).iter().any(|at| at.0 == host.name);
             let planned = placement.0.keys().map(|it| it.as_str()).filter(|id| has_agent(id));
@@ -184,6 +190,8 @@ impl Site {
 pub(super) struct Terminal {
     voters: Option<Voters>,
     now: status::model::Time,
+    /// For an undo, with the current CIB.
+    pub journal: Option<(Journal, Arc<xml::Element>)>,
 }
 
 impl plans::Host for Terminal {
@@ -214,6 +222,10 @@ impl plans::Host for Terminal {
 
     fn voters(&self) -> Option<Voters> {
         self.voters.clone()
+    }
+
+    fn journal(&self) -> plans::error::Result<Option<(Journal, Arc<xml::Element>)>> {
+        Ok(self.journal.clone())
     }
 
     fn may_be_member(&self, node: &str) -> bool {

@@ -36,6 +36,10 @@ pub(in crate::whole) enum Command {
     #[cfg(test)]
     Sbd,
     Witness,
+    #[cfg(test)]
+    ReplaceWitness,
+    #[cfg(test)]
+    Rename,
     /// These two apply to the last host.
     Remove,
     Join,
@@ -70,6 +74,12 @@ pub(super) fn with_link(text: &[u8], link: u8, subnet: u8) -> Vec<u8> {
         (0..conf.nodes().len())
             .try_for_each(|at| conf.set_address(at, link, &address(at, link, subnet)))
     })
+}
+
+fn installation(start: Start, (conf, device): (Vec<u8>, conf::Device), number: u8) -> Job {
+    let limit = seconds(10) + device.test_timeout;
+    let vote = Condition::Vote { host: device.host, port: device.port, limit };
+    recipes::witness(start, conf, Secret(vec![number]), vote)
 }
 
 impl Command {
@@ -143,10 +153,19 @@ impl Command {
                     conf::Request { host: "witness".into(), algorithm, ..Default::default() };
                 let (conf, device) =
                     with_witness(old, &request, Layout::of(old).timeouts.token).ok()?;
-                let limit = seconds(10) + device.test_timeout;
-                let vote = Condition::Vote { host: device.host, port: device.port, limit };
-                recipes::witness(start, conf, Secret(vec![number]), vote)
+                installation(start, (conf, device), number)
             }
+            #[cfg(test)]
+            Command::ReplaceWitness => {
+                let request = conf::Request { host: "other".into(), ..Default::default() };
+                installation(start, conf::with_other_witness(old, &request).ok()?, number)
+            }
+            #[cfg(test)]
+            Command::Rename => recipes::change(
+                "rename",
+                start,
+                edited(old, |it| it.set("totem.cluster_name", "new")),
+            ),
             #[cfg(test)]
             Command::Leave => it.removal(start, node)?,
             Command::Remove => it.removal(start, node)?,

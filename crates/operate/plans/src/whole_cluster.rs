@@ -1,0 +1,78 @@
+//! What the resources do after the commands of `quorate cluster` that are not jobs.
+
+use admin::source::{Call, Source, call};
+use cib::ResultCode;
+use status::model::build;
+use status::secrets::Secrets;
+use xml::Element;
+
+use crate::refusal::Asked;
+use crate::{Prediction, Seen};
+
+fn predict(seen: &Seen, after: &Element, asked: &Asked, secrets: &Secrets) -> Prediction {
+    let known = (build::input(&seen.cib, seen.now.s()), seen.voters.clone());
+    Prediction::with_goal(&[], (&seen.cib, after), (&[], asked), &[], known, secrets)
+}
+
+/// `after` has new fence devices, or enables fencing. That asks for no stop.
+pub fn new_fencing(seen: &Seen, after: &Element, secrets: &Secrets) -> Prediction {
+    predict(seen, after, &Asked::default(), secrets)
+}
+
+/// The partition gets quorum.
+pub fn forced_quorum(seen: &Seen, secrets: &Secrets) -> Prediction {
+    predict(seen, &seen.cib.clone().with("have-quorum", "1"), &Asked::default(), secrets)
+}
+
+/// The cluster stops on all nodes.
+///
+/// # Errors
+/// The CIB does not accept the standby.
+pub fn stop(seen: &Seen, secrets: &Secrets) -> Result<Prediction, ResultCode> {
+    let asked = Asked { stops: true, ..Asked::default() };
+    Ok(predict(seen, &with_all_in_standby(&seen.cib)?, &asked, secrets))
+}
+
+/// The CIB after [`put_all_in_standby`].
+///
+/// # Errors
+/// The CIB does not accept the standby.
+pub fn with_all_in_standby(cib: &Element) -> Result<Element, ResultCode> {
+    let mut copy = Source::in_memory(cib.clone().into());
+    put_all_in_standby(&mut copy)?;
+    let mut cib = cib.clone();
+    cib.child_or_new("status").clone_from(copy.document()?.child_or_new("status"));
+    Ok(cib)
+}
+
+/// The first step of a stop. Otherwise services would move to the node that begins last. It is a
+/// single change, and of transient attributes, which each node's Pacemaker erases when it starts.
+///
+/// # Errors
+/// The CIB manager rejects the change.
+pub fn put_all_in_standby(source: &mut Source) -> Result<(), ResultCode> {
+    let data = standby_of(&source.document()?);
+    let call = Call {
+        op: "cib_modify",
+        section: Some("status"),
+        data: Some(&data),
+        options: call::QUORUM_OVERRIDE,
+        host: None,
+    };
+    let rc = source.call(&call)?.rc;
+    if rc == ResultCode::OK { Ok(()) } else { Err(rc) }
+}
+
+/// The resources of remote nodes stop together with their connections.
+fn standby_of(cib: &Element) -> Element {
+    let states = cib.child("status").into_iter().flat_map(|it| it.children_named("node_state"));
+    let ids = states.filter(|it| it.get("remote_node") != Some("true")).filter_map(Element::id);
+    let standby = |id: &str| {
+        let pair = Element::new("nvpair").with("id", format!("status-{id}-standby"));
+        let set = Element::new("instance_attributes").with("id", format!("status-{id}"));
+        let set = set.with_child(pair.with("name", "standby").with("value", "on"));
+        let attributes = Element::new("transient_attributes").with("id", id).with_child(set);
+        Element::new("node_state").with("id", id).with_child(attributes)
+    };
+    ids.map(standby).fold(Element::new("status"), Element::with_child)
+}

@@ -1,0 +1,160 @@
+//! What the resources do after a command that is not a job: the forecast, the refusal, and the
+//! comparison with the journal.
+
+use std::time::Duration;
+
+use admin::review::Force;
+use admin::source::CibLocation;
+use member::Error;
+use plans::comparison::{Comparison, Reader};
+use plans::jobs::Watch;
+use plans::refusal::{self, Harm};
+use plans::{Prediction, Seen};
+
+use crate::plan::summary_lines;
+
+/// Short, because the administrator may have to confirm a fencing that keeps failing.
+const FOLLOW_LIMIT: Duration = Duration::from_secs(30);
+
+/// `None` on a node that runs only Corosync, because it has no resources.
+fn unknown() -> Option<&'static str> {
+    let text = "What the resources will do is unknown, because this node knows no DC.";
+    (!base::paths::is_engine_only()).then_some(text)
+}
+
+#[derive(Default)]
+pub(crate) struct Reaction {
+    harms: Vec<Harm>,
+    /// `None` if it is unknown what the resources will do.
+    expected: Option<Box<Prediction>>,
+}
+
+impl Reaction {
+    pub fn predict(predict: impl FnOnce(&Seen) -> Option<Prediction>) -> Reaction {
+        let watch = Watch::open(&CibLocation::local());
+        watch.map(|it| Reaction::of(&it.seen, predict)).unwrap_or_default()
+    }
+
+    /// Without a DC, the status may be incomplete. A harm that it shows still counts.
+    fn of(seen: &Seen, predict: impl FnOnce(&Seen) -> Option<Prediction>) -> Reaction {
+        let Some(predicted) = predict(seen) else { return Reaction::default() };
+        let (harms, has_dc) = (predicted.harms.clone(), seen.model.status.dc.is_some());
+        Reaction { harms, expected: has_dc.then(|| Box::new(predicted)) }
+    }
+
+    /// # Errors
+    /// The forecast has a harm, and the command is not forced.
+    pub fn permitted(self, force: Force) -> Result<Reaction, Error> {
+        refusal::require_none(&self.harms, force).map_err(|error| {
+            Error::NotYet(format!("{} To continue anyway, repeat with --force", error.detail))
+        })?;
+        Ok(self)
+    }
+
+    /// For `--plan`.
+    pub fn lines(&self) -> Vec<String> {
+        let Some(it) = &self.expected else { return Vec::from_iter(unknown().map(Into::into)) };
+        summary_lines("The cluster will:", &it.summary)
+    }
+
+    /// What a command prints even without `--plan`.
+    pub fn fencing_notes(&self) -> Vec<String> {
+        let fenced = self.expected.iter().flat_map(|it| &it.summary.fenced);
+        fenced.map(|node| format!("The cluster will fence {node}.")).collect()
+    }
+
+    /// The resources that are still active at the end.
+    pub fn active(&self) -> Vec<&str> {
+        let all = self.expected.iter().flat_map(|it| &it.forecast.placement.0);
+        all.filter(|(_, places)| !places.is_empty()).map(|(id, _)| id.as_str()).collect()
+    }
+
+    fn reader(&self) -> Option<Reader> {
+        let announced = self.expected.as_ref()?.summary.announced();
+        Some(Reader::begin(&CibLocation::local(), announced))
+    }
+
+    /// Makes the change, waits for the planned actions, and passes each difference to `note`.
+    ///
+    /// # Errors
+    /// The change or one of its actions has failed.
+    pub fn follow(
+        &self,
+        note: &dyn Fn(&str),
+        change: impl FnOnce() -> Result<(), Error>,
+    ) -> Result<(), Error> {
+        let reader = self.reader();
+        change()?;
+        let Some(reader) = reader else {
+            unknown().into_iter().for_each(note);
+            return Ok(());
+        };
+        let watch = Watch::open(&CibLocation::local());
+        let has_finished =
+            watch.and_then(|mut it| reader.follow(&mut it, FOLLOW_LIMIT, &mut |_| {}));
+        let Comparison { failures, differences } = reader.compare();
+        match has_finished {
+            Ok(true) => {
+                differences.iter().for_each(|it| note(&format!("differs from the plan: {it}")))
+            }
+            _ => note("The cluster has not finished; `quorate status --watch` follows it."),
+        }
+        with_failures(Ok(()), &failures)
+    }
+
+    /// For a change that stops Pacemaker here. The journal then lacks the later events of other
+    /// nodes, so only failures are reported.
+    pub fn until_stop(&self, change: impl FnOnce() -> Result<(), Error>) -> Result<(), Error> {
+        let reader = self.reader();
+        let result = change();
+        with_failures(result, &reader.map(|it| it.compare().failures).unwrap_or_default())
+    }
+}
+
+/// Adds the failures of a plan's own actions to the result of its command.
+pub(crate) fn with_failures(result: Result<(), Error>, failures: &[String]) -> Result<(), Error> {
+    match (result, failures.join(" ")) {
+        (result, failures) if failures.is_empty() => result,
+        (Ok(()), failures) => Err(Error::PartlyDone(format!(
+            "the change is made, but an action has failed. {failures} `quorate status` shows what to do"
+        ))),
+        (Err(error), failures) => Err(Error::PartlyDone(format!("{error}. {failures}"))),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A stop has failed on n1 while fencing is off, and no DC is elected.
+    fn cib(fencing: bool) -> xml::Element {
+        let key = "1:1:0:0c0de000-0000-4000-8000-000000000001";
+        let online = "in_ccm='true' crmd='online' join='member' expected='member'";
+        let text = format!(
+            "<cib validate-with='pacemaker-3.8' crm_feature_set='3.16.1' have-quorum='1' epoch='1' \
+             admin_epoch='0' num_updates='1'><configuration><crm_config><cluster_property_set id='o'>\
+             <nvpair id='f' name='stonith-enabled' value='{fencing}'/></cluster_property_set>\
+             </crm_config><nodes><node id='1' uname='n1'/><node id='2' uname='n2'/></nodes><resources>\
+             <primitive id='power' class='stonith' type='fence_plug'/>\
+             <primitive id='db' class='ocf' provider='t' type='A'/></resources><constraints/>\
+             </configuration><status><node_state id='1' uname='n1' {online}><lrm id='1'><lrm_resources>\
+             <lrm_resource id='db' class='ocf' provider='t' type='A'><lrm_rsc_op id='db_last_0' \
+             operation_key='db_stop_0' operation='stop' transition-key='{key}' call-id='2' rc-code='1' \
+             transition-magic='0:1;{key}' op-status='0' interval='0'/></lrm_resource></lrm_resources>\
+             </lrm></node_state><node_state id='2' uname='n2' {online}/></status></cib>"
+        );
+        xml::parse(&text).unwrap()
+    }
+
+    #[test]
+    fn a_fencing_is_refused_during_an_election_too() {
+        let seen = Seen::new(cib(false), None, &Default::default());
+        assert_eq!(seen.model.status.dc, None);
+        let enable = |seen: &Seen| {
+            Some(plans::whole_cluster::new_fencing(seen, &cib(true), &Default::default()))
+        };
+        let refusal = Reaction::of(&seen, enable).permitted(Force::No).err().expect("a refusal");
+        assert!(refusal.to_string().contains("would fence n1"), "{refusal}");
+        assert!(Reaction::of(&seen, enable).permitted(Force::Yes).unwrap().expected.is_none());
+    }
+}

@@ -1,0 +1,173 @@
+//! Mirrors the commands of `quorate cluster` on a site.
+
+use std::collections::BTreeSet;
+
+use ::admin::review::Force;
+use member::sbd::{check_votes, options};
+use pacemaker_client::cib::Op;
+use plans::turns::{self, Here};
+use plans::{refusal, takeover, whole_cluster};
+use witness::conf::is_configured;
+
+use super::commands::TARGET;
+use super::run::{Checked, Run};
+use super::site::{ADDED_DEVICE, ROUND};
+use crate::stack::admin;
+use crate::stack::document::{Device, Fencing};
+use crate::stack::host::ADMIN;
+use crate::whole::driver::Driver;
+use crate::whole::faults::Fault;
+use crate::whole::mix::seconds;
+use crate::whole::node_jobs::Command;
+use crate::whole::watch::Watch;
+use crate::whole::witness::State;
+
+impl Run {
+    /// A removal moves the services of its node, and the other jobs move none.
+    pub fn on_all_nodes(&mut self, command: Command) -> Checked {
+        let last = self.site.cluster.mix.nodes - 1;
+        self.log_in(0);
+        let running = self.running();
+        let seen = self.site.seen().unwrap();
+        let restarts = matches!(command, Command::Sbd | Command::SbdTimeout)
+            || command == Command::Token && seen.model.status.fencing.watchdog;
+        let (node, leaves) = (format!("n{}", last + 1), command == Command::Leave);
+        if leaves && turns::removal_obstacle(seen, &node).is_some() {
+            return self.refuse();
+        }
+        let drained = leaves.then(|| turns::drain_for_job(seen, &node, "j").ok().flatten());
+        let plan = drained.flatten().map(|cib| self.predict(&cib)).unwrap_or_default();
+        self.begin();
+        self.site.node_jobs.start(&self.site.cluster, 0, command);
+        self.site.run_for(ROUND);
+        let mut has_lost_quorum = false;
+        let has_ended = self.site.wait_for(|site| {
+            let mut staying = site.cluster.all().filter(|at| restarts || *at == 0);
+            has_lost_quorum |= !staying.any(|at| site.cluster.is_quorate(at));
+            // The cluster ends the turn of a node that has restarted.
+            let here = Here { node: TARGET.into(), boot: "0".into(), is_command_gone: false };
+            match site.seen().map(|seen| takeover::due(seen, &here)) {
+                Some(Some(step)) if restarts => site.watch.perform(&mut site.cluster, step),
+                None if restarts && !site.watch.is_writing() => {
+                    site.watch = Watch::new(&site.cluster, 0)
+                }
+                _ => {}
+            }
+            site.node_jobs.finish(&mut site.cluster).is_empty()
+        });
+        if has_lost_quorum || !has_ended {
+            return Err(format!("the job has cost quorum ({has_lost_quorum}), or does not end"));
+        }
+        self.finish(|_| false)?;
+        // A job that fails has undone its steps.
+        self.has_refused |= !self.site.node_jobs.has_last_succeeded();
+        match restarts || command == Command::Join {
+            true => self.check_services_run(&running),
+            false => self.compare(&plan),
+        }
+    }
+
+    /// Each restart for sbd has a plan of its own. The plan of a join says only that services may
+    /// move, because the host cannot read the CIB yet.
+    fn check_services_run(&mut self, before: &BTreeSet<String>) -> Checked {
+        let (now, site) = (self.running(), &self.site);
+        let lost = Vec::from_iter(before.difference(&now));
+        let is_harmless = lost.is_empty() && site.fenced.is_empty();
+        is_harmless.then_some(()).ok_or(format!("{lost:?} stopped, {:?} fenced", site.fenced))
+    }
+
+    fn running(&self) -> BTreeSet<String> {
+        let cluster = &self.site.cluster;
+        let hosts = cluster.all().filter(|at| cluster.machines[*at].is_on());
+        hosts.flat_map(|at| cluster.hosts[at].running.resources().clone()).collect()
+    }
+
+    fn has_witness(&self) -> bool {
+        self.site.cluster.world.nodes[0].files.as_ref().is_some_and(|it| is_configured(&it.conf))
+    }
+
+    pub fn set_witness(&mut self, is_wanted: bool) -> Checked {
+        match self.has_witness() == is_wanted {
+            true => self.refuse(),
+            false => self.on_all_nodes(Command::Witness),
+        }
+    }
+
+    /// Mirrors `setup::fence::Tested::add`.
+    pub fn add_device(&mut self, force: Force) -> Checked {
+        let devices = Fencing { devices: vec![Device::new(ADDED_DEVICE)], ..Fencing::default() };
+        let devices = devices.resources(self.site.cluster.mix.nodes);
+        let seen = self.site.seen().unwrap();
+        let mut cib = seen.cib.clone();
+        let resources = cib.child_or_new("configuration").child_or_new("resources");
+        devices.into_iter().for_each(|it| resources.push(it));
+        options::set_option(&mut cib, ["stonith-enabled"; 2], Some("true"));
+        let predicted = whole_cluster::new_fencing(seen, &cib, &Default::default());
+        if refusal::require_none(&predicted.harms, force).is_err() {
+            return self.refuse();
+        }
+        self.begin();
+        self.write(cib);
+        self.site.run_for(seconds(2));
+        self.finish(|_| false)?;
+        self.compare(&predicted.into())
+    }
+
+    /// Where sbd runs already, this changes its timeout.
+    pub fn add_watchdog(&mut self) -> Checked {
+        let (mix, votes) = (self.site.cluster.mix, self.site.facts().voters.unwrap().votes);
+        match check_votes(mix.nodes, votes, false) {
+            Err(_) => self.refuse(),
+            Ok(()) if mix.has_sbd() => self.on_all_nodes(Command::SbdTimeout),
+            Ok(()) => self.on_all_nodes(Command::Sbd),
+        }
+    }
+
+    /// The witness and half of the nodes fail first.
+    pub fn force_quorum(&mut self) -> Checked {
+        let nodes = self.site.cluster.mix.nodes;
+        let members = BTreeSet::from_iter(0..nodes / 2);
+        self.site.inject(Fault::Witness(State::Off));
+        self.site.run_for(seconds(30));
+        (nodes / 2..nodes).for_each(|at| self.site.inject(Fault::PowerCut(at)));
+        // A watchdog may reset the others.
+        self.site.run_for(seconds(120));
+        self.site.watch = Watch::new(&self.site.cluster, 0);
+        if !self.has_witness() || self.site.cluster.is_quorate(0) {
+            return self.refuse();
+        }
+        // With sbd, Pacemaker may wait for quorum. The command then calls the reaction unknown.
+        let seen = self.site.seen().filter(|it| it.model.status.dc.is_some());
+        let predicted = seen.map(|it| whole_cluster::forced_quorum(it, &Default::default()));
+        self.begin();
+        let (now, cluster) = (self.site.cluster.now(), &mut self.site.cluster);
+        for at in members.iter().copied() {
+            let voter = cluster.machines[at].voter.as_mut().unwrap();
+            voter.force(now, &members, &mut cluster.witness.paths[at]);
+        }
+        self.site.run_for(seconds(5));
+        self.finish(|_| false)?;
+        self.compare(&predicted.ok_or("the partition has no DC")?.into())
+    }
+
+    /// Mirrors `setup::stop`, up to the stop of the engines.
+    pub fn stop_cluster(&mut self) -> Checked {
+        let seen = self.site.seen().unwrap();
+        let predicted = whole_cluster::stop(seen, &Default::default()).unwrap();
+        let cib = whole_cluster::with_all_in_standby(&seen.cib).unwrap();
+        if refusal::require_none(&predicted.harms, Force::No).is_err() {
+            return self.refuse();
+        }
+        self.begin();
+        let (at, status) = (self.site.watch.at, cib.child("status").unwrap().clone());
+        self.site.cluster.with_host(at, |host, env| {
+            admin::configure(host, env, ADMIN, Op::Modify, "status", status)
+        });
+        self.site.run_for(ROUND);
+        self.site.cluster.all().for_each(|at| self.site.inject(Fault::PacemakerStopped(at)));
+        let has_stopped =
+            self.site.wait_for(|it| it.cluster.machines.iter().all(|it| it.pacemakerd.is_none()));
+        has_stopped.then_some(()).ok_or("Pacemaker does not stop")?;
+        self.compare(&predicted.into())
+    }
+}
