@@ -197,6 +197,13 @@ add_power_switch() {
     done &
 }
 
+# Installs the resource agent ocf:lab:Guest, whose actions `break_action` makes fail.
+install_test_agent() { # MACHINE
+    install -D "$here/../../dev/quorate-dev/agents/Guest" "$MACHINES/$1/root/usr/lib/ocf/resource.d/lab/Guest"
+}
+
+break_action() { on "$1" install -D /dev/null "/run/lab/$2.$1"; } # MACHINE RESOURCE.ACTION
+
 # Records in shared/boots when a machine is down: the unit starts before the cluster, and stops after it.
 record_boots() { # MACHINE
     cat >"$MACHINES/$1/root/etc/systemd/system/record.service" <<UNIT

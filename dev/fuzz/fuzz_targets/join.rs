@@ -19,7 +19,7 @@ fn plan(joiner: &JoinRequest, _: Role, from: IpAddr) -> Result<Plan, Rejection> 
     let conf = layout::with_node(old.as_bytes(), &here, joiner, from)
         .map_err(|error| Rejection::Refused(error.to_string()))?;
     let files = Files { conf, ring_key: vec![1], ..Files::default() };
-    Ok(Plan { old: old.into_bytes(), files })
+    Ok(Plan { old: old.into_bytes(), files, reaction: Vec::new() })
 }
 
 // The lowest bit of the first byte decides whether the requests carry the valid secret.

@@ -14,9 +14,28 @@ fn predict(seen: &Seen, after: &Element, asked: &Asked, secrets: &Secrets) -> Pr
     Prediction::with_goal(&[], (&seen.cib, after), (&[], asked), &[], known, secrets)
 }
 
-/// `after` has new fence devices, or enables fencing. That asks for no stop.
-pub fn new_fencing(seen: &Seen, after: &Element, secrets: &Secrets) -> Prediction {
+/// `after` has new fence devices or a new remote node, or enables fencing. That asks for no stop.
+pub fn addition(seen: &Seen, after: &Element, secrets: &Secrets) -> Prediction {
     predict(seen, after, &Asked::default(), secrets)
+}
+
+/// A host joins as a cluster node, with this id in `corosync.conf`. It runs no resource yet.
+pub fn new_node(seen: &Seen, id: u32, name: &str, secrets: &Secrets) -> Prediction {
+    let (mut cib, id) = (seen.cib.clone(), id.to_string());
+    let is_same = |it: &Element| it.id() == Some(&id) && it.get("uname") == Some(name);
+    let is_other = |it: &Element| it.id() != Some(&id) && it.get("uname") != Some(name);
+    // A host that has left by force still has its entry, and gets its attributes back.
+    let nodes = cib.child_or_new("configuration").child_or_new("nodes");
+    nodes.retain_children(|it| is_same(it) || is_other(it));
+    if !nodes.children().any(is_same) {
+        nodes.push(Element::new("node").with("id", &id).with("uname", name));
+    }
+    let state = Element::new("node_state").with("id", &id).with("uname", name);
+    let state = state.with("in_ccm", "true").with("crmd", "online");
+    let status = cib.child_or_new("status");
+    status.retain_children(is_other);
+    status.push(state.with("join", "member").with("expected", "member"));
+    addition(seen, &cib, secrets)
 }
 
 /// The partition gets quorum.

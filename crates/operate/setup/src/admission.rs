@@ -1,13 +1,18 @@
-//! The cluster's side of a join: the job that adds the host to `corosync.conf`.
+//! The cluster's side of a join: its forecast, and the job that adds the host to `corosync.conf`.
+
+use std::net::IpAddr;
 
 use corosync_conf::file;
 use member::job::{HostStep, JobId, Step, recipes};
 use member::published::Published;
 use member::{Cluster, Error, nodes};
+use plans::{Seen, whole_cluster};
 
 use crate::host::ThisHost;
 use crate::join_server::{Rejection, START_TIMEOUT};
-use crate::remove;
+use crate::message::{Forecast, JoinRequest, Role};
+use crate::reaction::Reaction;
+use crate::{remote, remove};
 
 /// Fails while another job runs, which may change the files that the host would get.
 pub(crate) fn check_free(name: &str) -> Result<(), Rejection> {
@@ -32,6 +37,40 @@ fn joining_without_job() -> Option<String> {
     }
     let cluster = Cluster::connect().ok().filter(Cluster::has_earlier_release)?;
     cluster.nodes.iter().find(|it| !cluster.has_node(it)).map(|it| it.name.clone())
+}
+
+/// What the resources do when the host has joined from the address `from`. `conf` is the new
+/// `corosync.conf`. Returns `None` if the host asks for no forecast.
+pub(crate) fn reaction(
+    joiner: &JoinRequest,
+    role: Role,
+    from: IpAddr,
+    conf: &[u8],
+) -> Result<Option<Reaction>, Rejection> {
+    if joiner.forecast == Forecast::Skip {
+        return Ok(None);
+    }
+    let mut obstacle = None;
+    let reaction = Reaction::predict(|seen: &Seen| {
+        let secrets = admin::secrets::of(&[&seen.cib]);
+        let predicted = match role {
+            Role::Node => added_node(conf)
+                .map(|node| whole_cluster::new_node(seen, node.id.0, &node.name, &secrets)),
+            Role::Remote => remote::with_connection(&seen.cib, &joiner.name, from)
+                .map(|after| whole_cluster::addition(seen, &after, &secrets)),
+        };
+        predicted.map_err(|why| obstacle = Some(why)).ok()
+    });
+    let force = (joiner.forecast == Forecast::AcceptHarm).into();
+    let permitted = obstacle.map_or_else(|| reaction.permitted(force), Err);
+    permitted.map(Some).map_err(|why| Rejection::Refused(why.into()))
+}
+
+/// The node that `conf` has, and this node's `corosync.conf` lacks.
+fn added_node(conf: &[u8]) -> Result<nodes::Node, Error> {
+    let known = nodes::from_conf(&file::read()?)?;
+    let added = nodes::from_conf(conf)?.into_iter().find(|it| !known.contains(it));
+    Ok(added.ok_or("corosync.conf has changed; run `quorate cluster join` again")?)
 }
 
 /// Returns when all nodes expect the host. The job ends when the host is online.

@@ -10,8 +10,10 @@ use member::nodes::names;
 
 use crate::code::{self, JoinCode};
 use crate::host::ThisHost;
-use crate::message::Role;
+use crate::join::{JoinOptions, Joined};
+use crate::message::{Forecast, Report, Role};
 use crate::plan::Plan;
+use crate::reaction::with_failures;
 use crate::remove::Progress;
 use crate::rotate::{self, Ring};
 use crate::stop::Stop;
@@ -65,6 +67,7 @@ pub(crate) fn command() -> Command {
             operands("CODE", "the join code (default: ask for it)"),
             link(),
             flag("remote", ' ', "join as a remote node, which runs resources but has no vote"),
+            flag("force", 'f', "join even if the cluster will then fence a node, or stop a service"),
             yes(),
         ]),
         cli::command("code", "print a new join code, valid for one host and for ten minutes")
@@ -596,26 +599,42 @@ fn plan_join(args: &Args) -> Result<Plan, Error> {
         ));
     }
     check_for_join(args, true)?;
-    join::plan(args.first(), &code, if args.remote { Role::Remote } else { Role::Node })
+    join::plan(args.first(), &code, &join_options(args))
+}
+
+fn join_options(args: &Args) -> JoinOptions<'_> {
+    JoinOptions {
+        role: if args.remote { Role::Remote } else { Role::Node },
+        links: &args.links,
+        forecast: if args.force { Forecast::AcceptHarm } else { Forecast::RefuseHarm },
+    }
 }
 
 fn join_cluster(host: &str, args: &Args) -> Result<(), Error> {
     let code = join_code(args)?;
     clear_unfinished()?;
     check_for_join(args, args.yes)?;
-    let (role, what, option) = match args.remote {
-        true => (Role::Remote, "a remote node", "--remote "),
-        false => (Role::Node, "a node", ""),
+    let options = join_options(args);
+    let Joined { next, report } = join::join(host, &code, &options, &print_line)?;
+    let (what, option) = match options.role {
+        Role::Remote => ("a remote node", "--remote "),
+        Role::Node => {
+            print_token_advice();
+            ("a node", "")
+        }
     };
-    let next = join::join(host, &code, role, &args.links, &|text| println!("{text}"))?;
-    if role == Role::Node {
-        print_token_advice();
-    }
-    println!("{} is {what} of the cluster\n", machine::name());
+    println!("{} is {what} of the cluster", machine::name());
+    let Report { notes, failures } = report.unwrap_or_else(|| Report {
+        notes: vec![format!(
+            "What the resources do is unknown, because {host} runs an earlier release."
+        )],
+        failures: Vec::new(),
+    });
+    notes.iter().for_each(|it| print_line(it));
     println!(
-        "One more machine? Within ten minutes:\n\n    quorate cluster join {option}{host} {next}\n"
+        "\nOne more machine? Within ten minutes:\n\n    quorate cluster join {option}{host} {next}\n"
     );
-    Ok(())
+    with_failures(Ok(()), &failures)
 }
 
 fn fence_usage_error(args: &Args) -> Option<&'static str> {

@@ -5,13 +5,14 @@ use std::net::{TcpStream, ToSocketAddrs};
 use std::ops::ControlFlow::{Break, Continue};
 use std::time::{Duration, Instant};
 
+use base::text::escape_line;
 use member::Error;
 use rustls::{ClientConnection, StreamOwned};
 
 use crate::code::JoinCode;
 use crate::join_listener::PORT;
 use crate::message::{
-    self, Address, Files, JoinRequest, PROTOCOL, REPLY_MAX, Reply, Request, Role,
+    self, Address, Files, Forecast, JoinRequest, PROTOCOL, REPLY_MAX, Reply, Report, Request, Role,
 };
 use crate::plan::Plan;
 use crate::witness::qdevice;
@@ -126,11 +127,53 @@ impl Connection {
     }
 }
 
-/// Sends no request, because the join server admits a host as soon as it has checked that.
-pub(crate) fn plan(host: &str, code: &JoinCode, role: Role) -> Result<Plan, Error> {
-    let mut conn = Connection::open(host, code)??;
-    let StreamOwned { conn: tls, sock } = &mut conn.stream;
-    tls.complete_io(sock).map_err(|error| conn.explain(&error))?;
+/// How this host wants to join.
+pub struct JoinOptions<'a> {
+    pub role: Role,
+    /// The values of `--link`. If there are none, the join server selects the addresses.
+    pub links: &'a [String],
+    pub forecast: Forecast,
+}
+
+impl JoinOptions<'_> {
+    fn request(&self, code: &JoinCode) -> Result<JoinRequest, Error> {
+        let found = machine::links(self.links, false).map_err(Error::refused)?;
+        let named = if self.links.is_empty() { &[][..] } else { &found[..] };
+        let all = machine::addresses();
+        Ok(JoinRequest {
+            protocol: PROTOCOL,
+            secret: code.secret,
+            name: machine::name(),
+            addresses: found.iter().chain(&all).map(Address::from).collect(),
+            links: named.iter().map(|link| link.ip).collect(),
+            sets_up_qdevice: true,
+            forecast: self.forecast,
+        })
+    }
+}
+
+/// The result of a join.
+pub struct Joined {
+    /// The join code for the next host.
+    pub next: String,
+    /// `None` if the join server has made no forecast.
+    pub report: Option<Report>,
+}
+
+/// Asks the join server whether it would admit this host, and what the resources would do.
+pub(crate) fn plan(host: &str, code: &JoinCode, options: &JoinOptions<'_>) -> Result<Plan, Error> {
+    let role = options.role;
+    let request = Request::Preview(options.request(code)?, role);
+    let ask = || match Connection::open(host, code)??.call(&request) {
+        Ok(Reply::Preview(lines)) => Ok(lines),
+        Ok(other) => Err(not_admitted(host, other)),
+        Err(CallError::Closed(_)) => Ok(vec![format!(
+            "Whether the cluster admits this host, and what the resources will do, is unknown: \
+             {host} closed the connection, as releases up to 0.4.0 do."
+        )]),
+        Err(other) => Err(other.into()),
+    };
+    let reaction = while_busy(host, &|what| eprintln!("{}", escape_line(what)), ask)?;
     let steps = match role {
         Role::Node => [
             "add this host to corosync.conf on all nodes",
@@ -141,25 +184,21 @@ pub(crate) fn plan(host: &str, code: &JoinCode, role: Role) -> Result<Plan, Erro
             "add this host to the configuration",
         ],
     };
-    Ok(Plan::of_steps(&format!("join {} to the cluster of {host}", machine::name()), steps).and([
-        "The cluster checks the code, and this host's name and addresses, only when it joins.",
-        "It then probes all resources here, starts clones, and may move services to this host.",
-    ]))
+    let title = format!("join {} to the cluster of {host}", machine::name());
+    Ok(Plan::of_steps(&title, steps).and(reaction))
 }
 
-/// Joins the cluster of `host` and returns the join code for the next host. `links` has the values
-/// of `--link`; if it is empty, the join server selects the addresses.
+/// Joins the cluster of `host`.
 ///
 /// # Errors
 /// Changes to this host and the cluster are rolled back, unless the message says otherwise.
 pub fn join(
     host: &str,
     code: &JoinCode,
-    role: Role,
-    links: &[String],
+    options: &JoinOptions<'_>,
     progress: &dyn Fn(&str),
-) -> Result<String, Error> {
-    join_with((host.to_owned(), *code), None, role, links, progress)
+) -> Result<Joined, Error> {
+    join_with((host.to_owned(), *code), None, options, progress)
 }
 
 /// Like [`join`] for a full node, but fetches the code itself. It fetches another one if a host
@@ -168,30 +207,20 @@ pub fn join_invited(
     invite: Invite<'_>,
     links: &[String],
     progress: &dyn Fn(&str),
-) -> Result<String, Error> {
-    join_with(invite()?, Some(invite), Role::Node, links, progress)
+) -> Result<Joined, Error> {
+    let options = JoinOptions { role: Role::Node, links, forecast: Forecast::Skip };
+    join_with(invite()?, Some(invite), &options, progress)
 }
 
 fn join_with(
     invitation: Invitation,
     invite: Option<Invite<'_>>,
-    role: Role,
-    links: &[String],
+    options: &JoinOptions<'_>,
     progress: &dyn Fn(&str),
-) -> Result<String, Error> {
+) -> Result<Joined, Error> {
     let (host, code) = &invitation.clone();
     // Validate the link addresses before contacting the cluster.
-    let found = machine::links(links, false).map_err(Error::refused)?;
-    let named = if links.is_empty() { &[][..] } else { &found[..] };
-    let all = machine::addresses();
-    let joiner = JoinRequest {
-        protocol: PROTOCOL,
-        secret: code.secret,
-        name: machine::name(),
-        addresses: found.iter().chain(&all).map(Address::from).collect(),
-        links: named.iter().map(|link| link.ip).collect(),
-        sets_up_qdevice: true,
-    };
+    let (role, joiner) = (options.role, options.request(code)?);
     let (mut conn, files) = request_admission(invitation, invite, role, joiner, progress)?;
     if role == Role::Node {
         progress("this host was added on all nodes; starting cluster services");
@@ -228,7 +257,7 @@ fn join_with(
         ))
     })?;
     match reply {
-        Reply::Welcome { next } => Ok(next),
+        Reply::Welcome { next, report } => Ok(Joined { next, report }),
         other => {
             let reason = unexpected(host, &other);
             if role == Role::Remote {
@@ -250,7 +279,7 @@ fn request_admission(
     let start = Instant::now();
     let host = &invitation.0.clone();
     let (mut is_replaced, mut refusals) = (false, 0);
-    let mut attempt = || {
+    let attempt = || {
         if let Some(invite) = invite.filter(|_| std::mem::take(&mut is_replaced)) {
             invitation = invite()?;
         }
@@ -290,12 +319,25 @@ fn request_admission(
                 other => other,
             };
         }
-        Err(match reply {
-            Reply::Wait(name) => Error::NotYet(format!("{name} is joining; waiting for it")),
-            Reply::Busy(title) => Error::NotYet(format!("waiting for the cluster's job: {title}")),
-            other => Error::Refused(unexpected(host, &other)),
-        })
+        Err(not_admitted(host, reply))
     };
+    while_busy(host, progress, attempt)
+}
+
+fn not_admitted(host: &str, reply: Reply) -> Error {
+    match reply {
+        Reply::Wait(name) => Error::NotYet(format!("{name} is joining; waiting for it")),
+        Reply::Busy(title) => Error::NotYet(format!("waiting for the cluster's job: {title}")),
+        other => Error::Refused(unexpected(host, &other)),
+    }
+}
+
+/// Repeats `attempt` for as long as it fails with [`Error::NotYet`].
+fn while_busy<T>(
+    host: &str,
+    progress: &dyn Fn(&str),
+    mut attempt: impl FnMut() -> Result<T, Error>,
+) -> Result<T, Error> {
     let waited = programs::wait::until(QUEUE_TIMEOUT, RETRY_INTERVAL, || match attempt() {
         Err(Error::NotYet(what)) => {
             progress(&what);

@@ -1,6 +1,7 @@
 //! The sockets and threads around [`crate::join_server::JoinServer`]. `quorate-join.service` runs
 //! this while a join code is valid, as the internal subcommand `quorate cluster door`.
 
+use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::io::Write as _;
 use std::net::{IpAddr, Shutdown, TcpListener, TcpStream};
@@ -22,6 +23,7 @@ use crate::code::{Fingerprint, JoinCode, Secret};
 use crate::join_lock::{self, JoinLock};
 use crate::join_server::{ConnectionId, Input, JoinServer, Output, Plan, Rejection};
 use crate::message::{self, Address, Files, JoinRequest, REQUEST_MAX, Reply, Request, Role};
+use crate::reaction::{Follower, Reaction};
 use crate::{admission, layout, machine, remote, tls};
 
 /// The TCP port. It has the same number as the ring's UDP port.
@@ -49,6 +51,10 @@ struct JoinListener {
     started: Instant,
     /// The job that adds the pending host.
     job: Option<JobId>,
+    /// The forecast for the pending host, if it has asked for one.
+    reaction: Option<Reaction>,
+    /// Reads the events since the cluster began to add the pending host.
+    follower: Option<Follower>,
     /// Held from a host's first request until its last reply is sent.
     lock: Option<JoinLock>,
     /// The connections that have not sent a request yet, and when each was opened.
@@ -71,6 +77,8 @@ pub(crate) fn run() -> Result<(), Error> {
         fingerprint,
         started: Instant::now(),
         job: None,
+        reaction: None,
+        follower: None,
         lock: None,
         handshaking: BTreeMap::new(),
         replies: BTreeMap::new(),
@@ -175,7 +183,7 @@ impl JoinListener {
                     // Otherwise the connection is closed, and the host retries.
                     if self.prevent_restart() {
                         self.replies.insert(conn, reply);
-                        self.feed(Input::Request { conn, from, request, plan: &plan });
+                        self.on_request(conn, from, request);
                     }
                 }
                 Ok(ConnectionEvent::Closed(conn)) => {
@@ -213,6 +221,26 @@ impl JoinListener {
         }
     }
 
+    fn on_request(&mut self, conn: ConnectionId, from: IpAddr, request: Request) {
+        let predicted = Cell::new(None);
+        let plan = |joiner: &JoinRequest, role, from| {
+            let mut plan = plan(joiner, role, from)?;
+            let reaction = admission::reaction(joiner, role, from, &plan.files.conf)?;
+            plan.reaction = reaction.iter().flat_map(Reaction::lines).collect();
+            predicted.set(Some(reaction));
+            Ok(plan)
+        };
+        self.feed(Input::Request { conn, from, request, plan: &plan });
+        // The server plans only while no other host is pending.
+        if let Some(reaction) = predicted.take() {
+            self.reaction = reaction;
+        }
+    }
+
+    fn begin_to_follow(&mut self) {
+        self.follower = self.reaction.take().map(|it| it.begin());
+    }
+
     /// Returns `false` if `quorate cluster code` is already restarting the server.
     fn prevent_restart(&mut self) -> bool {
         if self.lock.is_none() {
@@ -246,6 +274,7 @@ impl JoinListener {
             match output {
                 Output::Reply(conn, reply) => self.reply(conn, reply),
                 Output::AddNode { name, old, new } => {
+                    self.begin_to_follow();
                     let result = admission::add(&old, &new).map(|job| self.job = Some(job));
                     if result.is_ok() {
                         eprintln!("added {name} to corosync.conf");
@@ -253,6 +282,7 @@ impl JoinListener {
                     self.feed(Input::NodeAdded(result));
                 }
                 Output::ConnectRemote(name, address) => {
+                    self.begin_to_follow();
                     self.feed(Input::RemoteConnected(
                         remote::connect(&name, address).map_err(String::from),
                     ));
@@ -274,8 +304,10 @@ impl JoinListener {
                     }
                 }
                 Output::Welcome(conn) => {
+                    // The next host waits meanwhile, so its actions do not count as these.
+                    let report = self.follower.take().map(Follower::finish);
                     let next = self.new_code()?.to_string();
-                    self.reply(conn, Reply::Welcome { next });
+                    self.reply(conn, Reply::Welcome { next, report });
                 }
                 Output::Log(text) => eprintln!("{}", base::text::escape_for_terminal(&text)),
                 Output::Close => should_exit = true,
@@ -289,7 +321,7 @@ impl JoinListener {
 fn plan(joiner: &JoinRequest, role: Role, from: IpAddr) -> Result<Plan, Rejection> {
     if role == Role::Remote {
         let files = machine::files_for_remote().map_err(|why| Rejection::Refused(why.into()))?;
-        return Ok(Plan { old: Vec::new(), files });
+        return Ok(Plan { old: Vec::new(), files, reaction: Vec::new() });
     }
     admission::check_free(&joiner.name)?;
     plan_node(joiner, from).map_err(|why| Rejection::Refused(why.into()))
@@ -309,5 +341,5 @@ fn plan_node(joiner: &JoinRequest, from: IpAddr) -> Result<Plan, Error> {
     let here = layout::LocalNode { addresses: &addresses, resolve: &resolve };
     let old = file::read()?;
     let conf = layout::with_node(&old, &here, joiner, from).map_err(Error::refused)?;
-    Ok(Plan { old, files: Files { conf, ..files } })
+    Ok(Plan { old, files: Files { conf, ..files }, reaction: Vec::new() })
 }

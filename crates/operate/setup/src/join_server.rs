@@ -12,7 +12,7 @@
 //! ```
 //! A host that fails or times out after `Ready` is removed again. Remote nodes use the same
 //! protocol, except that `corosync.conf` is not changed and the cluster connects to them after
-//! `Online`.
+//! `Online`. `Preview` passes the same checks as `Join`, and leaves the code valid.
 
 use std::collections::VecDeque;
 use std::net::IpAddr;
@@ -77,6 +77,13 @@ pub enum Output {
     Close,
 }
 
+/// What a host wants with its first request.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Purpose {
+    Join,
+    Preview,
+}
+
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Phase {
     /// The host is validating the offered files.
@@ -121,6 +128,8 @@ pub struct Plan {
     /// The current `corosync.conf`.
     pub old: Vec<u8>,
     pub files: Files,
+    /// What the resources would do, as `--plan` prints it.
+    pub reaction: Vec<String>,
 }
 
 /// Why a host cannot join now.
@@ -196,14 +205,14 @@ impl JoinServer {
         plan: Planner<'_>,
     ) -> Vec<Output> {
         let refuse = |reason: &str| vec![Output::Reply(conn, Reply::Refused(reason.to_owned()))];
-        match &request {
-            Request::Join(joiner) => {
-                return self.on_join(conn, from, joiner, Role::Node, now, plan);
-            }
-            Request::JoinRemote(joiner) => {
-                return self.on_join(conn, from, joiner, Role::Remote, now, plan);
-            }
-            _ => {}
+        let first = match &request {
+            Request::Join(joiner) => Some((joiner, Role::Node, Purpose::Join)),
+            Request::JoinRemote(joiner) => Some((joiner, Role::Remote, Purpose::Join)),
+            Request::Preview(joiner, role) => Some((joiner, *role, Purpose::Preview)),
+            _ => None,
+        };
+        if let Some(first) = first {
+            return self.on_join(conn, from, first, now, plan);
         }
         let Some(pending) = self.pending.as_mut().filter(|pending| pending.conn == conn) else {
             // A host that follows the protocol gets here only after its deadline.
@@ -268,8 +277,7 @@ impl JoinServer {
         &mut self,
         conn: ConnectionId,
         from: IpAddr,
-        joiner: &JoinRequest,
-        role: Role,
+        (joiner, role, purpose): (&JoinRequest, Role, Purpose),
         now: Time,
         plan: Planner<'_>,
     ) -> Vec<Output> {
@@ -321,7 +329,10 @@ impl JoinServer {
         }
         match plan(joiner, role, from) {
             Err(rejection) => outputs.push(Output::Reply(conn, rejection.into())),
-            Ok(Plan { old, files }) => {
+            Ok(Plan { reaction, .. }) if purpose == Purpose::Preview => {
+                outputs.push(Output::Reply(conn, Reply::Preview(reaction)));
+            }
+            Ok(Plan { old, files, .. }) => {
                 let kind = match role {
                     Role::Node => NodeKind::Node { old, new: files.conf.clone() },
                     Role::Remote => NodeKind::Remote(from),

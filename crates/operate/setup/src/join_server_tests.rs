@@ -23,6 +23,7 @@ fn join_request(name: &str, secret: [u8; 8]) -> Request {
         addresses: vec![],
         links: vec![],
         sets_up_qdevice: true,
+        forecast: crate::message::Forecast::RefuseHarm,
     })
 }
 
@@ -31,7 +32,9 @@ fn files() -> Files {
 }
 
 fn send(server: &mut JoinServer, conn: ConnectionId, request: Request, now: Time) -> Vec<Output> {
-    let plan = |_: &JoinRequest, _, _| Ok(Plan { old: b"old".to_vec(), files: files() });
+    let plan = |_: &JoinRequest, _, _| {
+        Ok(Plan { old: b"old".to_vec(), files: files(), reaction: vec!["start".into()] })
+    };
     server.feed(now, request_input(conn, request, &plan))
 }
 
@@ -59,6 +62,23 @@ fn adding() -> JoinServer {
     let add = Output::AddNode { name: "m2".into(), old: b"old".to_vec(), new: files().conf };
     assert_eq!(send(&mut server, 1, Request::Ready, at(2)), [add]);
     server
+}
+
+#[test]
+fn a_preview_needs_the_code_and_leaves_it_valid() {
+    let preview = |secret| match join_request("m2", secret) {
+        Request::Join(joiner) => Request::Preview(joiner, Role::Node),
+        other => other,
+    };
+    let mut server = server();
+    assert!(refused(&send(&mut server, 1, preview([8; 8]), at(1))).contains("is invalid"));
+    let lines = Output::Reply(2, Reply::Preview(vec!["start".into()]));
+    assert_eq!(send(&mut server, 2, preview(SECRET), at(1)), [lines]);
+    assert_eq!(server.pending_name(), None);
+    let offer = Output::Reply(3, Reply::Offer(files()));
+    assert_eq!(send(&mut server, 3, join_request("m2", SECRET), at(1)), [offer]);
+    let wait = Output::Reply(4, Reply::Wait("m2".into()));
+    assert_eq!(send(&mut server, 4, preview(SECRET), at(1)), [wait]);
 }
 
 fn refused(outputs: &[Output]) -> &str {

@@ -26,6 +26,7 @@ fn joiner(name: &str, addresses: &[&str]) -> JoinRequest {
         name: name.into(),
         addresses: addresses.iter().map(address).collect(),
         links: Vec::new(),
+        forecast: Default::default(),
         sets_up_qdevice: true,
     }
 }

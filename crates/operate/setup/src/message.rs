@@ -46,9 +46,40 @@ pub struct JoinRequest {
     /// Releases up to 0.3.0 would ignore [`Files::qdevice`].
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub sets_up_qdevice: bool,
+    #[serde(default, skip_serializing_if = "Forecast::is_skipped")]
+    pub forecast: Forecast,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+/// What the join server does with its forecast of the join.
+#[derive(Clone, Copy, Default, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Forecast {
+    /// It makes none. `crm` asks for this, and so do releases up to 0.4.0.
+    #[default]
+    Skip,
+    /// It refuses a harm, and sends a [`Report`] at the end.
+    RefuseHarm,
+    /// It accepts a harm, and sends the report.
+    AcceptHarm,
+}
+
+impl Forecast {
+    fn is_skipped(&self) -> bool {
+        *self == Forecast::Skip
+    }
+}
+
+/// How the actions of the cluster compare with the forecast. Each line is for the administrator.
+#[derive(Clone, Default, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Report {
+    /// What was not as planned, or is unknown.
+    pub notes: Vec<String>,
+    /// The planned actions that have failed.
+    pub failures: Vec<String>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
 pub enum Role {
     /// A full member, which runs corosync and has a vote.
     Node,
@@ -63,6 +94,8 @@ pub enum Request {
     Join(JoinRequest),
     /// The first request of a remote node.
     JoinRemote(JoinRequest),
+    /// The only request of `--plan`. Releases up to 0.4.0 close the connection.
+    Preview(JoinRequest, Role),
     /// The host accepts the offered files. It has not changed anything yet.
     Ready,
     /// The host cannot use the offered files, for this reason.
@@ -117,7 +150,12 @@ pub enum Reply {
     Welcome {
         /// A [`crate::code::JoinCode`] as text.
         next: String,
+        /// Missing if the host has not asked for it, and from releases up to 0.4.0.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        report: Option<Report>,
     },
+    /// The cluster would admit the host. These lines say what the resources would do.
+    Preview(Vec<String>),
     /// The named host is joining; retry later.
     Wait(String),
     /// The cluster runs the job with this title; retry later. Releases up to 0.3.0 give up.

@@ -11,6 +11,7 @@ use plans::jobs::Watch;
 use plans::refusal::{self, Harm};
 use plans::{Prediction, Seen};
 
+use crate::message::Report;
 use crate::plan::summary_lines;
 
 /// Short, because the administrator may have to confirm a fencing that keeps failing.
@@ -18,7 +19,7 @@ const FOLLOW_LIMIT: Duration = Duration::from_secs(30);
 
 /// `None` on a node that runs only Corosync, because it has no resources.
 fn unknown() -> Option<&'static str> {
-    let text = "What the resources will do is unknown, because this node knows no DC.";
+    let text = "What the resources will do is unknown, because no DC is known.";
     (!base::paths::is_engine_only()).then_some(text)
 }
 
@@ -69,9 +70,10 @@ impl Reaction {
         all.filter(|(_, places)| !places.is_empty()).map(|(id, _)| id.as_str()).collect()
     }
 
-    fn reader(&self) -> Option<Reader> {
-        let announced = self.expected.as_ref()?.summary.announced();
-        Some(Reader::begin(&CibLocation::local(), announced))
+    /// Call it just before the change.
+    pub fn begin(&self) -> Follower {
+        let announced = self.expected.as_ref().map(|it| it.summary.announced());
+        Follower(announced.map(|it| Reader::begin(&CibLocation::local(), it)))
     }
 
     /// Makes the change, waits for the planned actions, and passes each difference to `note`.
@@ -83,31 +85,45 @@ impl Reaction {
         note: &dyn Fn(&str),
         change: impl FnOnce() -> Result<(), Error>,
     ) -> Result<(), Error> {
-        let reader = self.reader();
+        let follower = self.begin();
         change()?;
-        let Some(reader) = reader else {
-            unknown().into_iter().for_each(note);
-            return Ok(());
-        };
-        let watch = Watch::open(&CibLocation::local());
-        let has_finished =
-            watch.and_then(|mut it| reader.follow(&mut it, FOLLOW_LIMIT, &mut |_| {}));
-        let Comparison { failures, differences } = reader.compare();
-        match has_finished {
-            Ok(true) => {
-                differences.iter().for_each(|it| note(&format!("differs from the plan: {it}")))
-            }
-            _ => note("The cluster has not finished; `quorate status --watch` follows it."),
-        }
+        let Report { notes, failures } = follower.finish();
+        notes.iter().for_each(|it| note(it));
         with_failures(Ok(()), &failures)
     }
 
     /// For a change that stops Pacemaker here. The journal then lacks the later events of other
     /// nodes, so only failures are reported.
     pub fn until_stop(&self, change: impl FnOnce() -> Result<(), Error>) -> Result<(), Error> {
-        let reader = self.reader();
+        let Follower(reader) = self.begin();
         let result = change();
         with_failures(result, &reader.map(|it| it.compare().failures).unwrap_or_default())
+    }
+}
+
+/// Compares what the cluster does with a [`Reaction`]. It has no reader if the reaction is unknown.
+pub(crate) struct Follower(Option<Reader>);
+
+impl Follower {
+    /// Waits for the planned actions.
+    pub fn finish(self) -> Report {
+        let Some(reader) = self.0 else {
+            return Report {
+                notes: Vec::from_iter(unknown().map(Into::into)),
+                failures: Vec::new(),
+            };
+        };
+        let watch = Watch::open(&CibLocation::local());
+        let has_finished =
+            watch.and_then(|mut it| reader.follow(&mut it, FOLLOW_LIMIT, &mut |_| {}));
+        let Comparison { failures, differences } = reader.compare();
+        let notes = match has_finished {
+            Ok(true) => {
+                differences.iter().map(|it| format!("differs from the plan: {it}")).collect()
+            }
+            _ => vec!["The cluster has not finished; `quorate status --watch` follows it.".into()],
+        };
+        Report { notes, failures }
     }
 }
 
@@ -151,7 +167,7 @@ mod tests {
         let seen = Seen::new(cib(false), None, &Default::default());
         assert_eq!(seen.model.status.dc, None);
         let enable = |seen: &Seen| {
-            Some(plans::whole_cluster::new_fencing(seen, &cib(true), &Default::default()))
+            Some(plans::whole_cluster::addition(seen, &cib(true), &Default::default()))
         };
         let refusal = Reaction::of(&seen, enable).permitted(Force::No).err().expect("a refusal");
         assert!(refusal.to_string().contains("would fence n1"), "{refusal}");

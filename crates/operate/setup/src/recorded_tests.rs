@@ -8,7 +8,7 @@ use serde::de::DeserializeOwned;
 
 use crate::code::{Fingerprint, JoinCode, Secret};
 use crate::layout::{self, Transport};
-use crate::message::{self, Address, Files, JoinRequest, PROTOCOL, Reply, Request};
+use crate::message::{self, Address, Files, Forecast, JoinRequest, PROTOCOL, Reply, Request};
 
 const SECRET: [u8; 8] = [1, 2, 3, 4, 5, 6, 7, 8];
 
@@ -28,6 +28,7 @@ fn join_requests() {
         addresses: vec![Address { ip: [10, 0, 0, 2].into(), netmask: [255, 0, 0, 0].into() }],
         links: vec!["fd00::2".parse().unwrap()],
         sets_up_qdevice: false,
+        forecast: Forecast::Skip,
     };
     let body = concat!(
         r#"{"protocol":1,"secret":[1,2,3,4,5,6,7,8],"name":"m2","#,
@@ -48,7 +49,7 @@ fn join_replies() {
     let recorded = r#"{"take":{"conf":[1],"ring_key":[2],"remote_key":[3],"sbd":null}}"#;
     assert_json(&Reply::Offer(files), recorded);
     assert_json(&Reply::Start, r#""start""#);
-    assert_json(&Reply::Welcome { next: "x".into() }, r#"{"welcome":{"next":"x"}}"#);
+    assert_json(&Reply::Welcome { next: "x".into(), report: None }, r#"{"welcome":{"next":"x"}}"#);
     assert_json(&Reply::Wait("m2".into()), r#"{"wait":"m2"}"#);
     assert_json(&Reply::Refused("x".into()), r#"{"refused":"x"}"#);
 }

@@ -38,18 +38,7 @@ pub(crate) fn connect(name: &str, address: IpAddr) -> Result<(), Error> {
         })
     };
     let before = read()?;
-    conflict(&before, name).map_or(Ok(()), Err)?;
-    let state = status::View::new(before.clone(), status::clock::now(), None).sched;
-    if state.options.fencing && !state.have_fencing {
-        return Err(format!(
-            "the cluster has no fence device, so it starts no resource and cannot connect to {name}. \
-             Run `quorate cluster add-fence` on a cluster node first"
-        ).into());
-    }
-    let mut after = before.clone();
-    if let Some(resources) = after.at_mut(&["configuration", "resources"]) {
-        resources.push(connection(name, address));
-    }
+    let after = with_connection(&before, name, address)?;
     change::commit(&mut source, &before, &after).map_err(Error::refused)?;
     let is_connected = || source.document().is_ok_and(|cib| is_online(&cib, name));
     if programs::wait::until_true(CONNECT_TIMEOUT, Duration::from_millis(500), is_connected) {
@@ -67,6 +56,30 @@ pub(crate) fn connect(name: &str, address: IpAddr) -> Result<(), Error> {
              {name} && crm configure delete {name}`"
         )),
     })
+}
+
+/// The CIB with the connection resource for a remote node.
+///
+/// # Errors
+/// The name is in use, or the cluster would not start the resource.
+pub(crate) fn with_connection(
+    cib: &Element,
+    name: &str,
+    address: IpAddr,
+) -> Result<Element, Error> {
+    conflict(cib, name).map_or(Ok(()), Err)?;
+    let state = status::View::new(cib.clone(), status::clock::now(), None).sched;
+    if state.options.fencing && !state.have_fencing {
+        return Err(format!(
+            "the cluster has no fence device, so it starts no resource and cannot connect to {name}. \
+             Run `quorate cluster add-fence` on a cluster node first"
+        ).into());
+    }
+    let mut after = cib.clone();
+    if let Some(resources) = after.at_mut(&["configuration", "resources"]) {
+        resources.push(connection(name, address));
+    }
+    Ok(after)
 }
 
 /// Returns an error message if the name is already used in the configuration.

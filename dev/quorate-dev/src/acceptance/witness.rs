@@ -208,21 +208,22 @@ fn restart_both_ends(runner: &mut Runner) -> io::Result<()> {
     Ok(())
 }
 
-/// Node 1 misses a change, and then starts first.
-fn start_outdated(runner: &mut Runner) -> io::Result<()> {
-    let start = |runner: &mut Runner, n| {
-        runner.lab.power_on(n)?;
-        runner.lab.start_cluster(n)?;
-        votes(runner, "  a node boots", n, &["Quorate:"]);
-        runner.start_member(n)
-    };
+fn start(runner: &mut Runner, n: usize) -> io::Result<()> {
+    runner.lab.power_on(n)?;
+    runner.lab.start_cluster(n)?;
+    votes(runner, "  a node boots", n, &["Quorate:"]);
+    runner.start_member(n)
+}
+
+const HAS_DC: &str = "Current DC: * with quorum";
+
+/// Node 1 misses the creation of the resource `id`, and then starts first.
+fn miss_change(runner: &mut Runner, id: &str) -> io::Result<()> {
     runner.lab.power_off(1)?;
     votes(runner, "one node continues", 2, &[HAS_VOTE[0], "Nodes:*1"]);
-    let has_dc = "Current DC: * with quorum";
-    runner.step("  it is the DC", 2, "crm_mon -1").has(&[has_dc, "OFFLINE"]).eventually().check();
-    must(&runner.lab, 2, "crm configure primitive later ocf:pacemaker:Dummy")?;
-    let is_saved = "grep -q later /var/lib/pacemaker/cib/cib.xml";
-    runner.step("  it saves a change", 2, is_saved).eventually().check();
+    runner.step("  it is the DC", 2, "crm_mon -1").has(&[HAS_DC, "OFFLINE"]).eventually().check();
+    must(&runner.lab, 2, &format!("crm configure primitive {id} ocf:pacemaker:Dummy"))?;
+    runner.step("  it saves a change", 2, &is_saved(id)).eventually().check();
     runner.lab.power_off(2)?;
     start(runner, 1)?;
     runner
@@ -231,6 +232,15 @@ fn start_outdated(runner: &mut Runner) -> io::Result<()> {
         .has(&["other nodes had the vote last", "force-quorum"])
         .eventually()
         .check();
+    Ok(())
+}
+
+fn is_saved(id: &str) -> String {
+    format!("grep -q {id} /var/lib/pacemaker/cib/cib.xml")
+}
+
+fn start_outdated(runner: &mut Runner) -> io::Result<()> {
+    miss_change(runner, "later")?;
     let unconfirmed =
         runner.step("  forcing needs a confirmation", 1, "quorate cluster force-quorum");
     unconfirmed.fails().has(&["are powered off*02", "--yes"]).check();
@@ -240,11 +250,28 @@ fn start_outdated(runner: &mut Runner) -> io::Result<()> {
         .eventually()
         .check();
     runner.step("  it is forced", 1, FORCE).has(&["this partition has quorum. If"]).check();
-    runner.step("  it is the DC", 1, "crm_mon -1").has(&[has_dc]).eventually().check();
+    runner.step("  it is the DC", 1, "crm_mon -1").has(&[HAS_DC]).eventually().check();
     start(runner, 2)?;
-    runner.step("  the newer configuration still wins", 1, is_saved).eventually().check();
+    runner.step("  the newer configuration still wins", 1, &is_saved("later")).eventually().check();
     runner.step("  both are online", 2, "crm_mon -1").has(&["Online:*01*02"]).eventually().check();
-    Ok(())
+    fail_after_forcing(runner)
+}
+
+fn fail_after_forcing(runner: &mut Runner) -> io::Result<()> {
+    let add = "crm configure primitive broken ocf:pacemaker:Dummy params state=/missing/state";
+    must(&runner.lab, 1, add)?;
+    runner.step("a resource cannot start", 1, &is_saved("broken")).eventually().check();
+    miss_change(runner, "latest")?;
+    runner
+        .step("  the plan starts it", 1, "quorate cluster force-quorum --plan")
+        .has(&["start broken on pacemaker01"])
+        .eventually()
+        .check();
+    let forced = runner.step("  the command reports the failure", 1, FORCE).fails();
+    forced.has(&["this partition has quorum. If", "The start of broken failed on"]).check();
+    start(runner, 2)?;
+    runner.step("  both are online", 2, "crm_mon -1").has(&["Online:*01*02"]).eventually().check();
+    must(&runner.lab, 2, "crm --force configure delete broken && crm_resource --cleanup").map(drop)
 }
 
 /// Node 1 has our client, and node 2 has Debian's.

@@ -132,7 +132,7 @@ pub(crate) fn reaction_to(
 ) -> Result<Reaction, Error> {
     let predict = |seen: &Seen| {
         let after = edit(&seen.cib)?;
-        Some(whole_cluster::new_fencing(seen, &after, &admin::secrets::of(&[&seen.cib, &after])))
+        Some(whole_cluster::addition(seen, &after, &admin::secrets::of(&[&seen.cib, &after])))
     };
     Reaction::predict(predict).permitted(force)
 }

@@ -14,6 +14,7 @@ use super::run::{Checked, Run};
 use super::site::{ADDED_DEVICE, ROUND};
 use crate::stack::admin;
 use crate::stack::document::{Device, Fencing};
+use crate::stack::engine::id_of;
 use crate::stack::host::ADMIN;
 use crate::whole::driver::Driver;
 use crate::whole::faults::Fault;
@@ -23,9 +24,11 @@ use crate::whole::watch::Watch;
 use crate::whole::witness::State;
 
 impl Run {
-    /// A removal moves the services of its node, and the other jobs move none.
+    /// A removal and a join move services, and the other jobs move none.
     pub fn on_all_nodes(&mut self, command: Command) -> Checked {
         let last = self.site.cluster.mix.nodes - 1;
+        let spare = self.site.cluster.hosts.len() - 1;
+        let spare_name = self.site.cluster.hosts[spare].name.clone();
         self.log_in(0);
         let running = self.running();
         let seen = self.site.seen().unwrap();
@@ -36,7 +39,14 @@ impl Run {
             return self.refuse();
         }
         let drained = leaves.then(|| turns::drain_for_job(seen, &node, "j").ok().flatten());
-        let plan = drained.flatten().map(|cib| self.predict(&cib)).unwrap_or_default();
+        let joined = (command == Command::Join).then(|| {
+            whole_cluster::new_node(seen, id_of(spare).0, &spare_name, &Default::default())
+        });
+        if joined.iter().any(|it| refusal::require_none(&it.harms, Force::No).is_err()) {
+            return self.refuse();
+        }
+        let plan =
+            joined.map(Into::into).or_else(|| drained.flatten().map(|cib| self.predict(&cib)));
         self.begin();
         self.site.node_jobs.start(&self.site.cluster, 0, command);
         self.site.run_for(ROUND);
@@ -60,15 +70,16 @@ impl Run {
         }
         self.finish(|_| false)?;
         // A job that fails has undone its steps.
-        self.has_refused |= !self.site.node_jobs.has_last_succeeded();
-        match restarts || command == Command::Join {
+        let has_succeeded = self.site.node_jobs.has_last_succeeded();
+        self.has_refused |= !has_succeeded;
+        let plan = plan.filter(|_| has_succeeded || leaves);
+        match restarts {
             true => self.check_services_run(&running),
-            false => self.compare(&plan),
+            false => self.compare(&plan.unwrap_or_default()),
         }
     }
 
-    /// Each restart for sbd has a plan of its own. The plan of a join says only that services may
-    /// move, because the host cannot read the CIB yet.
+    /// Each restart for sbd has a plan of its own.
     fn check_services_run(&mut self, before: &BTreeSet<String>) -> Checked {
         let (now, site) = (self.running(), &self.site);
         let lost = Vec::from_iter(before.difference(&now));
@@ -102,7 +113,7 @@ impl Run {
         let resources = cib.child_or_new("configuration").child_or_new("resources");
         devices.into_iter().for_each(|it| resources.push(it));
         options::set_option(&mut cib, ["stonith-enabled"; 2], Some("true"));
-        let predicted = whole_cluster::new_fencing(seen, &cib, &Default::default());
+        let predicted = whole_cluster::addition(seen, &cib, &Default::default());
         if refusal::require_none(&predicted.harms, force).is_err() {
             return self.refuse();
         }
