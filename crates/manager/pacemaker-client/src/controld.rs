@@ -23,6 +23,10 @@ pub const JOIN_PENDING: &str = "join-pending";
 /// configuration.
 pub const MAY_BE_OUTDATED: &str = "may-be-outdated";
 
+/// More nodes usually follow the one that restores quorum, so the next transition waits for them.
+/// The DC says that it is idle during this time.
+pub const QUORUM_DELAY: Duration = Duration::from_secs(5);
+
 /// The key in the local engine's cmap that names the DC while it does not respond.
 pub const SILENT_DC_KEY: &str = "quorate.silent_dc";
 /// Likewise, the nodes whose controllers send no heartbeats, separated by spaces.

@@ -9,10 +9,12 @@ use std::time::Duration;
 use base::Time;
 use cib::CibVersion;
 use cib::settings::{TRANSITION_DELAY, Values};
+use pacemaker_client::controld::QUORUM_DELAY;
 use xml::Element;
 
-/// How long the DC may need to react to a change, in addition to `transition-delay`.
-const REACTION_TIME: Duration = Duration::from_millis(1500);
+/// How long the DC may need to react to a change, in addition to `transition-delay`. A client
+/// does not know whether that change was the return of quorum, to which the DC reacts late.
+const REACTION_TIME: Duration = QUORUM_DELAY.saturating_add(Duration::from_millis(1500));
 
 /// What the DC says about itself.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -101,9 +103,10 @@ mod tests {
 
     #[test]
     fn a_dc_that_has_had_time_to_react_overrules_the_scheduler() {
-        assert_eq!(observed("0", &[1, 1, 1, 1, 2].map(|epoch| (Rests, true, epoch))), "--01-");
-        assert_eq!(observed("2s", &[(Rests, true, 1); 5]), "----0");
+        let epochs = [1, 1, 1, 1, 1, 1, 1, 1, 1, 2];
+        assert_eq!(observed("0", &epochs.map(|epoch| (Rests, true, epoch))), "-------01-");
+        assert_eq!(observed("2s", &[(Rests, true, 1); 10]), "---------0");
         assert_eq!(observed("0", &[false, false, true].map(|has| (Rests, has, 1))), "01-");
-        assert_eq!(observed("0", &[(NotAsked, true, 1); 4]), "----");
+        assert_eq!(observed("0", &[(NotAsked, true, 1); 9]), "---------");
     }
 }

@@ -22,6 +22,7 @@ use std::time::Duration;
 
 use base::Time;
 use base::log::Priority;
+use pacemaker_client::controld::QUORUM_DELAY;
 use xml::Element;
 
 use super::backoff::RetryBackoff;
@@ -45,8 +46,6 @@ use drain::SickNode;
 use notified::Notified;
 use uncounted::UncountedFailures;
 
-/// More nodes usually follow the one that restores quorum, so the next transition waits for them.
-const QUORUM_DELAY: Duration = Duration::from_secs(5);
 /// The time for this node's other daemons to deliver what has queued up while they did not run.
 const CATCH_UP_TIME: Duration = Duration::from_secs(10);
 

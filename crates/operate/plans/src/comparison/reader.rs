@@ -12,7 +12,7 @@ use crate::jobs::{QUIET, Watch};
 use crate::{Seen, TOOL};
 
 /// The CIB records a new quorum a moment after the engine has it.
-const QUORUM_DELAY: Duration = Duration::from_secs(3);
+const QUORUM_RECORDING_TIME: Duration = Duration::from_secs(3);
 
 /// Create it just before the commit.
 pub struct Reader {
@@ -81,7 +81,9 @@ impl Reader {
     ) -> crate::error::Result<bool> {
         let began = Instant::now();
         while !self.is_done() && !watch.seen.is_idle_for(QUIET) {
-            if began.elapsed() > if watch.seen.model.status.live { limit } else { QUORUM_DELAY } {
+            if began.elapsed()
+                > if watch.seen.model.status.live { limit } else { QUORUM_RECORDING_TIME }
+            {
                 return Ok(false);
             }
             if watch.seen.idle_for.is_none() {
