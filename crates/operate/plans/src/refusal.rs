@@ -147,15 +147,21 @@ pub fn harms(
     };
     // A guest is fenced by restarting its machine or container, which the plan shows.
     let is_guest = |name: &str| before.node_by_name(name).is_some_and(|it| before.is_guest(it));
-    let fenced = forecast.end.fenced.iter().filter(|node| {
-        asked.fenced.iter().all(|it| *node != it)
+    let fenced = fencing_targets(forecast).filter(|node| {
+        asked.fenced.iter().all(|it| node != it)
             && !is_lost(node)
             && !is_guest(node)
-            && !anyway.end.fenced.contains(node)
+            && fencing_targets(&anyway).all(|it| it != *node)
     });
     found.extend(fenced.map(|node| Harm::Fencing(node.to_string())));
     found.dedup();
     found
+}
+
+/// A fencing that cannot succeed yet counts, because the cluster repeats it until a device works.
+fn fencing_targets(forecast: &Forecast) -> impl Iterator<Item = &str> {
+    let attempted = forecast.end.not_fenced.iter().map(|it| it.node.as_str());
+    forecast.end.fenced.iter().map(|it| it.as_str()).chain(attempted)
 }
 
 /// The harm of taking nodes away, for a caller that cannot read a CIB.

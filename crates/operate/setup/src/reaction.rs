@@ -162,6 +162,20 @@ mod tests {
         xml::parse(&text).unwrap()
     }
 
+    /// As with sbd, which begins to run only during its job.
+    #[test]
+    fn a_fencing_is_refused_even_if_the_device_cannot_do_it_yet() {
+        let seen = Seen::new(cib(false), None, &Default::default());
+        let mut after = cib(true);
+        let list = "<instance_attributes id='i'><nvpair id='l' name='pcmk_host_list' value='n2'/>\
+                    </instance_attributes>";
+        let resources = after.at_mut(&["configuration", "resources"]).unwrap();
+        resources.child_with_id_mut("primitive", "power").unwrap().push(xml::parse(list).unwrap());
+        let predicted = plans::whole_cluster::addition(&seen, &after, &Default::default());
+        assert_eq!(predicted.forecast.end.not_fenced.len(), 1);
+        assert!(predicted.harms.contains(&Harm::Fencing("n1".into())), "{:?}", predicted.harms);
+    }
+
     #[test]
     fn a_fencing_is_refused_during_an_election_too() {
         let seen = Seen::new(cib(false), None, &Default::default());
