@@ -94,9 +94,9 @@ impl State {
     }
 
     /// What the forecast needs besides the CIB.
-    pub fn facts(&self, location: &CibLocation) -> status::forecast::Facts {
+    pub fn facts(&self, location: &CibLocation) -> forecast::Facts {
         let voters = (self.live && location.is_local()).then(admin::problems::voters).flatten();
-        status::forecast::Facts { voters, readiness: self.readiness(location).into() }
+        forecast::Facts { voters, readiness: self.readiness(location).into() }
     }
 
     /// The nodes' reports on the resources that the user may read.

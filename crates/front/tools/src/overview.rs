@@ -19,7 +19,7 @@ use serde_json::json;
 use status::incident;
 use status::model::{Level, Model};
 use status::problems::Problem;
-use status::readings::{Readings, Survival};
+use status::readings::Readings;
 
 use crate::output::{self, Fail, print_error};
 
@@ -177,7 +177,9 @@ fn evaluate(location: &CibLocation, readings: &mut Readings) -> (Model, Vec<Prob
     readings.observed.not_survived.clear();
     let (model, problems) = readings.evaluate(cib.as_deref(), &secrets, mask);
     let idle = cib.as_ref().filter(|_| model.status.live && model.status.at_rest);
-    match idle.and_then(|cib| Survival::simulate(cib, readings.facts(), || false)) {
+    match idle.and_then(|cib| {
+        forecast::survival::of_each_node(cib, forecast::Facts::of_readings(&readings), || false)
+    }) {
         Some(survival) if !survival.not_survived.is_empty() => {
             readings.observed.not_survived = survival.not_survived;
             readings.evaluate(cib.as_deref(), &secrets, mask)

@@ -5,9 +5,9 @@ use admin::plan::{DryRun, Outcome};
 use admin::review::{Force, Review};
 use admin::source::{CibCommand, CibLocation};
 use base::CrmExit;
-use plans::refusal::Harm;
+use forecast::Facts;
+use forecast::harm::Harm;
 use plans::{Effect, Op, Prediction};
-use status::forecast::Facts;
 use status::model::Time;
 use status::problems::texts;
 

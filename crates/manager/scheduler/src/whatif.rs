@@ -2,7 +2,7 @@
 //!
 //! XML trees are copy-on-write, so trying many scenarios from one state costs little more than
 //! planning them. The scheduler knows neither votes nor what a fence device can do, so commands
-//! use this through `status::forecast`.
+//! use this through `forecast`.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -18,7 +18,6 @@ mod heap;
 pub mod history;
 pub mod idle;
 mod in_place;
-pub mod insight;
 pub mod leftovers;
 pub mod log;
 pub mod moves;

@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use cib::ResultCode;
 use events::Filter;
+use forecast::{Facts, Voters};
 use pacemaker_client::client::Client;
 use scheduler::model::NodeKind;
-use status::forecast::{Facts, Voters};
 use status::problems::{Kind, Level, Observed, Problem, Votes, problems};
-use status::readings::{Readings, Survival};
+use status::readings::Readings;
 use status::{View, incident};
 
 use crate::daemons::{Corosync, Report, absence};
@@ -58,9 +58,9 @@ pub fn with_node_losses(view: &View) -> Vec<Problem> {
     if found.iter().any(|it| is_recovering(it) || it.kind == Kind::NoQuorum) {
         return found;
     }
-    let survival = Survival::simulate(
+    let survival = forecast::survival::of_each_node(
         &view.cib,
-        Facts { readiness: view.readiness.clone(), ..readings.facts() },
+        Facts { readiness: view.readiness.clone(), ..Facts::of_readings(&readings) },
         || false,
     );
     readings.observed.not_survived = survival.unwrap_or_default().not_survived;
@@ -142,7 +142,7 @@ pub fn voters() -> Option<Voters> {
     let report = Corosync::connect().ok()?.report(|_| None).ok()?;
     let mut observed = Observed { node: report.node.clone(), ..Observed::default() };
     Report::store(Some(&report), &mut observed);
-    Readings { observed, engine: Some(report.engine), ..Readings::default() }.voters()
+    Voters::of_readings(&Readings { observed, engine: Some(report.engine), ..Readings::default() })
 }
 
 /// See [`Observed::daemons_outdated`]. The other daemons restart together with these two.

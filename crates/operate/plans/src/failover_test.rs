@@ -10,8 +10,8 @@ mod tests;
 use std::time::Duration;
 
 use admin::moves;
+use forecast::Forecast;
 use serde::{Deserialize, Serialize};
-use status::forecast::Forecast;
 use status::jobs::Job;
 use status::last_test::{self, LastTest, TestResult};
 use status::model::{self, Resource, ResourceState, Time};

@@ -6,7 +6,7 @@ use std::time::Duration;
 use admin::source::{CibLocation, OpenMode, Source};
 use cib::acl;
 use cib::journal::Journal;
-use status::forecast::Voters;
+use forecast::Voters;
 use status::model::Time;
 use status::readiness::Readiness;
 use status::secrets::Secrets;

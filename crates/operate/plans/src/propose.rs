@@ -197,7 +197,7 @@ pub fn propose(
         .iter()
         .try_for_each(|it| it.require_start(&summary.not_running, &forecast.end.state))?;
     refusal::require_none(&harms, force)?;
-    warnings.extend(harms.iter().map(refusal::Harm::reason));
+    warnings.extend(harms.iter().map(forecast::harm::Harm::reason));
     let announced = summary.announced();
     let affected = affected::resources((&read, &wanted), &forecast.end, None);
     if ops.iter().any(|op| matches!(op, Op::Apply { .. })) {

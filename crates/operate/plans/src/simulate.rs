@@ -2,9 +2,10 @@
 
 mod restart;
 
-use crate::refusal::{self, Asked, Harm};
+use crate::refusal;
 use crate::{Effect, NotRunning, Op, Summary, changed_objects, warnings};
-use status::forecast::{Facts, Forecast, Forecaster, Voters};
+use forecast::harm::{self, Asked, Harm};
+use forecast::{Facts, Forecast, Forecaster, Voters};
 use status::model::{Time, build};
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -42,7 +43,14 @@ impl Prediction {
         known: (Input, Option<Voters>),
         secrets: &Secrets,
     ) -> Prediction {
-        Prediction::with_goal(stops, change, (ops, &Asked::of(ops)), effects, known, secrets)
+        Prediction::with_goal(
+            stops,
+            change,
+            (ops, &refusal::asked_by(ops)),
+            effects,
+            known,
+            secrets,
+        )
     }
 
     pub(crate) fn with_goal(
@@ -70,7 +78,7 @@ impl Prediction {
         let forecaster = Forecaster::new(&was, input, &facts);
         let (summary, forecast) =
             simulate(before, (&was, &forecaster), (stopped, cib), effects, &objects);
-        let mut harms = refusal::harms((&was, &facts), &forecaster, &forecast, asked);
+        let mut harms = harm::harms((&was, &facts), &forecaster, &forecast, asked);
         for harm in &mut harms {
             if let Harm::Stop { loss, .. } = harm {
                 loss.why = secrets.redact(&loss.why);

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use status::forecast::Forecast;
+use forecast::Forecast;
 use status::model::{Time, build};
 use xml::Element;
 

@@ -7,9 +7,9 @@ use status::model::build::{history, role_of};
 use status::model::{Location, ResourceRole};
 use std::collections::{BTreeMap, HashMap};
 
+use forecast::Forecast;
 use scheduler::text::base_id;
 use scheduler::whatif::{ExecutedAction, Locations};
-use status::forecast::Forecast;
 use xml::Element;
 
 /// What the cluster would do. The fields mean the same as in a [`Plan`](super::Plan).

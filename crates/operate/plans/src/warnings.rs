@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use forecast::Forecast;
 use scheduler::explain::{explain_resource, list};
 use scheduler::model::Role;
 use scheduler::text::base_id;
 use scheduler::{ClusterState, Input, PlanOptions};
 use status::View;
-use status::forecast::Forecast;
 use status::model::ResourceRole;
 use status::problems::rules::{self, Checker};
 use status::problems::{Kind, Problem, Subject};

@@ -2,11 +2,11 @@
 
 use admin::source::{Call, Source, call};
 use cib::ResultCode;
+use forecast::harm::Asked;
 use status::model::build;
 use status::secrets::Secrets;
 use xml::Element;
 
-use crate::refusal::Asked;
 use crate::{Prediction, Seen};
 
 fn predict(seen: &Seen, after: &Element, asked: &Asked, secrets: &Secrets) -> Prediction {

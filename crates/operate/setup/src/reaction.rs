@@ -5,10 +5,11 @@ use std::time::Duration;
 
 use admin::review::Force;
 use admin::source::CibLocation;
+use forecast::harm::Harm;
 use member::Error;
 use plans::comparison::{Comparison, Reader};
 use plans::jobs::Watch;
-use plans::refusal::{self, Harm};
+use plans::refusal;
 use plans::{Prediction, Seen};
 
 use crate::message::Report;

@@ -8,13 +8,13 @@ use base::NodeId;
 use cib::fencing::{host_map, targets};
 use corosync_client::quorum::Quorum;
 use corosync_conf::{file, proxmox};
+use forecast::Voters;
 use member::job::Job;
 use member::job::recipes::{self, Leaving, Start};
 use member::nodes::{self, Node};
 use member::{Cluster, Error};
 use plans::jobs::Watch;
-use plans::{refusal, turns};
-use status::forecast::Voters;
+use plans::turns;
 use xml::Element;
 
 use crate::plan::Plan;
@@ -275,7 +275,10 @@ fn require_quorum_without(nodes: &[Node]) -> Result<(), Error> {
     let Some(voters) = admin::problems::voters().filter(matters) else { return Ok(()) };
     // Without names in its node list, the engine knows only ids.
     let name = |it: &Node| voters.of(&it.name).map_or(it.id.to_string(), |_| it.name.clone());
-    match refusal::quorum_loss(&voters.during_removal(), &Vec::from_iter(nodes.iter().map(name))) {
+    match forecast::harm::quorum_loss(
+        &voters.during_removal(),
+        &Vec::from_iter(nodes.iter().map(name)),
+    ) {
         Some(harm) => Err(Error::NotYet(format!(
             "nothing was changed. {} {}",
             harm.reason(),

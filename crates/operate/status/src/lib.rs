@@ -23,7 +23,6 @@ pub mod coverage;
 pub mod document;
 pub mod facts;
 mod fencing;
-pub mod forecast;
 pub mod html;
 pub mod incident;
 pub mod job_summary;

@@ -95,7 +95,7 @@ fn plan_with(view: &View, input: Input) -> Plan {
 }
 
 /// The resources that are unavailable, except those that wait for a node to be fenced.
-pub(crate) fn unavailable(view: &View) -> Vec<String> {
+pub fn unavailable(view: &View) -> Vec<String> {
     let (services, plan) = (services(view), LazyCell::new(|| plan_of(view)));
     let stopped = resources::unavailable(view, &|| &plan, &services).into_iter();
     stopped.chain(resources::others(view, &services)).flat_map(|it| it.unavailable).collect()

@@ -4,8 +4,6 @@
 
 mod answer;
 mod report;
-#[cfg(test)]
-mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{Hash, Hasher};

@@ -9,9 +9,6 @@ use scheduler::{Plan, PlanOptions};
 use xml::Element;
 
 use crate::View;
-pub use crate::forecast::Member;
-use crate::forecast::survival::Baseline;
-use crate::forecast::{Facts, QuorumOptions, Voters};
 use crate::model::build::{self, Context};
 use crate::model::{Model, Time};
 use crate::problems::rules::Setup;
@@ -148,17 +145,6 @@ impl Readings {
         model.status.cursor = Some(self.cursor.to_string());
         (model, problems)
     }
-
-    /// `None` while votequorum does not respond.
-    pub fn voters(&self) -> Option<Voters> {
-        let engine = self.engine.as_ref()?;
-        Voters::new(&self.observed, &engine.members, engine.quorum_options)
-    }
-
-    /// What the forecast needs besides the CIB.
-    pub fn facts(&self) -> Facts {
-        Facts { voters: self.voters(), readiness: self.readiness.clone() }
-    }
 }
 
 /// What Corosync reports besides votes and link states.
@@ -177,32 +163,28 @@ pub struct Engine {
     pub quorum_options: QuorumOptions,
 }
 
-/// The result of simulating the failure of each online node, when the cluster was last at rest.
+/// A member of the ring.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+pub struct Member {
+    pub id: u32,
+    pub name: String,
+    pub votes: u32,
+}
+
+/// The options of votequorum that do not show in its numbers.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub struct QuorumOptions {
+    /// With `auto_tie_breaker`, the id of the member whose half wins.
+    pub tie_breaker: Option<u32>,
+    pub waits_for_all: bool,
+}
+
+/// The result of simulating the failure of each online node, when the cluster was last idle.
+/// The crate `forecast` computes it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Survival {
     /// The nodes whose failure was simulated, and whether the cluster survives it.
     pub survived: BTreeMap<String, bool>,
     /// What happens after the failures that it does not survive.
     pub not_survived: Vec<NotSurvived>,
-}
-
-impl Survival {
-    /// `None` if it was cancelled.
-    pub fn simulate(
-        cib: &Arc<Element>,
-        facts: Facts,
-        is_cancelled: impl Fn() -> bool,
-    ) -> Option<Survival> {
-        let input = build::input(cib, Time::now().s());
-        let mut survival = Survival::default();
-        for verdict in Baseline::new(cib, input, facts).try_all(1, is_cancelled)? {
-            let node = verdict.failed.first()?.to_string();
-            survival.survived.insert(node.clone(), verdict.is_survived());
-            if !verdict.is_survived() {
-                let resources = verdict.lost.iter().map(|loss| loss.resource.to_string()).collect();
-                survival.not_survived.push(NotSurvived { node, resources });
-            }
-        }
-        Some(survival)
-    }
 }

@@ -3,10 +3,11 @@
 use base::NodeId;
 use corosync_client::votequorum::{FLAG_QDEVICE_CAST_VOTE, Info};
 use events::recorder::Input;
+use forecast::Voters;
 use pacemaker::pacemakerd::Daemon;
 use pacemaker_client::fenced::options;
-use status::forecast::{Member, Voters};
 use status::problems::{Observed, Problem, Votes, Witness, problems};
+use status::readings::Member;
 use status::{FenceEvent, Live, View, incident};
 use xml::Element;
 

@@ -5,13 +5,13 @@ use std::num::NonZero;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use admin::insight::survival_json;
 use admin::source::CibLocation;
 use base::CrmExit;
 use cli::{Command, Parsed, flag, value};
 use ecow::EcoString;
+use forecast::json::survival_json;
+use forecast::survival::{Baseline, Verdict};
 use scheduler::explain::list;
-use status::forecast::survival::{Baseline, Verdict};
 
 use super::{State, common_options};
 use crate::output::{self, Fail, Out};
@@ -216,7 +216,7 @@ fn as_text(baseline: &Baseline, verdicts: &[Verdict], detail: bool) -> String {
             lines.push(format!("  and {} more resources", counts.len() - WORST_SHOWN));
         }
     }
-    lines.extend(admin::insight::readiness_notes(baseline));
+    lines.extend(forecast::json::readiness_notes(baseline));
     if !baseline.unavailable.is_empty() {
         let names = list(&baseline.unavailable);
         lines.push(format!("Unavailable even without a failure: {names}. See `quorate status`."));

@@ -2,16 +2,16 @@
 
 use std::sync::Arc;
 
-use admin::insight::whatif_json;
 use admin::source::CibLocation;
 use base::CrmExit;
 use cli::{Command, Parsed, flag, value};
 use ecow::EcoString;
+use forecast::json::whatif_json;
+use forecast::{Facts, Forecast, Forecaster, Voters};
 use scheduler::explain::list;
 use scheduler::model::Role;
 use scheduler::simulate::OpSpec;
 use scheduler::whatif::{Change, EventError, Events};
-use status::forecast::{Facts, Forecast, Forecaster, Voters};
 use xml::Element;
 
 use super::{State, common_options, read_document};

@@ -9,7 +9,7 @@ use std::time::Duration;
 use admin::source::{Call, CibLocation, OpenMode, Source, call};
 use cib::CibVersion;
 use cib::journal::Journal;
-use status::forecast::Voters;
+use forecast::Voters;
 use status::secrets::Secrets;
 use xml::Element;
 
@@ -125,7 +125,7 @@ impl plans::Host for Request<'_> {
     }
 
     fn voters(&self) -> Option<Voters> {
-        self.0.snapshot().readings.voters()
+        Voters::of_readings(&self.0.snapshot().readings)
     }
 
     fn may_be_member(&self, node: &str) -> bool {

@@ -2,13 +2,12 @@
 
 use std::sync::Arc;
 
-use admin::insight;
+use forecast::survival::Baseline;
+use forecast::{Facts, Forecaster};
 use scheduler::explain::{ActionReport, NodeReport, ResourceReport, Subject};
 use scheduler::whatif::EventError;
 use scheduler::{Input, PlanOptions, explain};
 use serde_json::{Value, json};
-use status::forecast::survival::Baseline;
-use status::forecast::{Facts, Forecaster};
 use xml::Element;
 
 use super::configuration::cib_of;
@@ -116,7 +115,10 @@ fn saved_input(state: &AppState, visible: &Visible, name: &str) -> Result<(Arc<E
 }
 
 fn facts(state: &AppState, visible: &Visible) -> Facts {
-    Facts { voters: state.snapshot().readings.voters(), readiness: visible.readiness.clone() }
+    Facts {
+        voters: forecast::Voters::of_readings(&state.snapshot().readings),
+        readiness: visible.readiness.clone(),
+    }
 }
 
 pub struct WhatIf {
@@ -140,7 +142,10 @@ pub async fn whatif(state: &AppState, caller: &Caller, events: Events) -> Result
             other => Error::invalid("resource_fail", other.to_string()),
         })?;
         forecaster.add_earlier_outages(&mut forecast);
-        Ok(WhatIf { forecast: Summary::of(&forecast, &cib), json: insight::whatif_json(&forecast) })
+        Ok(WhatIf {
+            forecast: Summary::of(&forecast, &cib),
+            json: forecast::json::whatif_json(&forecast),
+        })
     };
     state.compute(work).await
 }
@@ -155,7 +160,7 @@ pub async fn survive(state: &AppState, caller: &Caller, failures: usize) -> Resu
         let verdicts = baseline.try_all(failures, || cancelled.is_set());
         let verdicts =
             verdicts.ok_or_else(|| Error::new(ErrorKind::Busy, "The client has disconnected."))?;
-        Ok(insight::survival_json(&baseline, failures, &verdicts))
+        Ok(forecast::json::survival_json(&baseline, failures, &verdicts))
     };
     state.compute(work).await
 }

@@ -6,7 +6,7 @@ use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 
-use status::forecast::Facts;
+use forecast::Facts;
 use xml::Element;
 
 use crate::snapshot::{Snapshot, Survival};
@@ -55,7 +55,7 @@ impl Simulator {
             (node.state, node.standby, &node.ran, node.attributes.len()).hash(&mut hasher);
         }
         model.resources.iter().for_each(|it| (it.failures.len(), &it.may_run).hash(&mut hasher));
-        let facts = snapshot.readings.facts();
+        let facts = Facts::of_readings(&snapshot.readings);
         facts.voters.hash(&mut hasher);
         // Each node reports every few minutes, and a new request cancels the running simulation.
         facts.readiness.hash_findings(&mut hasher);
@@ -76,7 +76,7 @@ impl Simulator {
             let request = waited.unwrap_or_else(PoisonError::into_inner).request.take();
             let Some((cib, facts)) = request else { continue };
             match catch_unwind(AssertUnwindSafe(|| {
-                Survival::simulate(&cib, facts, || self.work().request.is_some())
+                forecast::survival::of_each_node(&cib, facts, || self.work().request.is_some())
             })) {
                 Ok(Some(survival)) => self.work().result = Some(Arc::new(survival)),
                 Ok(None) => {}

@@ -2,7 +2,7 @@
 
 use corosync_client::cmap::Cmap;
 use corosync_client::votequorum::{FLAG_AUTO_TIE_BREAKER, FLAG_WAIT_FOR_ALL, Info};
-use status::forecast::QuorumOptions;
+use status::readings::QuorumOptions;
 
 /// `members` has the id and the votes of each member.
 pub(super) fn read(cmap: &mut Cmap, own: &Info, members: &[(u32, u32)]) -> QuorumOptions {

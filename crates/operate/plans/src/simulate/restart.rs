@@ -4,8 +4,8 @@
 
 use std::sync::Arc;
 
+use forecast::{Forecast, Forecaster};
 use scheduler::whatif::ExecutedAction;
-use status::forecast::{Forecast, Forecaster};
 
 use super::prepend;
 use crate::comparison::step;

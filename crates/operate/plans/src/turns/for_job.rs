@@ -2,6 +2,7 @@
 
 use std::cell::LazyCell;
 
+use forecast::harm::{Harm, quorum_loss};
 use scheduler::services::Exempt;
 use status::jobs::{Job, Unreadable};
 use status::model::{NodeKind, NodeState};
@@ -12,7 +13,6 @@ use xml::Element;
 use super::need::{self, Hindrance};
 use super::standby;
 use super::taking::DEFAULT_TIMEOUT_S;
-use crate::refusal::{Harm, quorum_loss};
 use crate::trial::Trial;
 use crate::{Seen, staying};
 

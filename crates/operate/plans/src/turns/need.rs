@@ -3,8 +3,9 @@
 use std::cell::LazyCell;
 use std::fmt;
 
+use forecast::harm::{self, Asked, Harm};
+use forecast::{Facts, Forecaster};
 use scheduler::whatif::Events;
-use status::forecast::{Facts, Forecaster};
 use status::model::{Level, NodeKind, NodeState, Problem, Resource, build};
 use status::problems::{self, Kind, Subject};
 use status::readiness::{Readiness, Verdict};
@@ -12,7 +13,6 @@ use status::turn::Replicas;
 
 use super::standby;
 use crate::Seen;
-use crate::refusal::{self, Asked, Harm};
 use crate::seen::Count;
 
 /// Why a job cannot take a node away now. The text consists of sentences.
@@ -105,7 +105,7 @@ pub(super) fn first_harm(
         Err(error) => return Some(format!("{error}.").into()),
     };
     let asked = Asked { absent, ..Asked::default() };
-    let mut harms = refusal::harms((&before, &facts), &forecaster, &forecast, &asked).into_iter();
+    let mut harms = harm::harms((&before, &facts), &forecaster, &forecast, &asked).into_iter();
     harms.find(counts).map(Obstacle::from)
 }
 

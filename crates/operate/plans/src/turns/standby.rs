@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 
 use admin::source::Source;
+use forecast::Forecast;
 use scheduler::explain::list;
 use scheduler::text::base_id;
 use scheduler::whatif::Placement;
-use status::forecast::Forecast;
 use status::jobs::Job;
 use status::model::Time;
 use status::turn::Turn;

@@ -1,9 +1,10 @@
 use std::time::Duration;
 
-use status::forecast::{Member, Voters};
+use forecast::Voters;
 use status::jobs::Job;
 use status::model::{Level, Time};
 use status::problems::{Observed, Votes};
+use status::readings::Member;
 use status::turn::{Holder, Process, Stage, Turn};
 use xml::Element;
 

@@ -127,7 +127,7 @@ pub struct Link {
 }
 
 /// A node failure from which the cluster would not fully recover, according to the
-/// [forecast](crate::forecast).
+/// forecast.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct NotSurvived {
     pub node: String,

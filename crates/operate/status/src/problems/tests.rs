@@ -603,11 +603,8 @@ fn random_clusters_give_complete_sentences() {
 fn survive_agrees_with_the_problems() {
     let survive = |cluster: &Cluster| {
         let input = Input { now: NOW, ..Default::default() };
-        let baseline = crate::forecast::survival::Baseline::new(
-            &cluster.cib().into(),
-            input,
-            Default::default(),
-        );
+        let baseline =
+            forecast::survival::Baseline::new(&cluster.cib().into(), input, Default::default());
         let all = baseline.try_all(1, || false).unwrap();
         let lost = all.iter().flat_map(|it| &it.lost).map(|it| it.resource.to_string());
         (baseline.survives(&all), lost.collect::<Vec<_>>().join(" "))

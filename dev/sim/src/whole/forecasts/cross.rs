@@ -5,8 +5,8 @@
 use std::sync::Arc;
 
 use ::admin::review::Force;
+use forecast::survival::Baseline;
 use plans::Op;
-use status::forecast::survival::Baseline;
 use status::model::build;
 use status::turn::Stage;
 

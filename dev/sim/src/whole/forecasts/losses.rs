@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
+use forecast::Forecaster;
+use forecast::survival::Baseline;
 use scheduler::whatif::Events;
-use status::forecast::Forecaster;
-use status::forecast::survival::Baseline;
 use status::model::build;
 
 use super::site::{Site, check_all};

@@ -8,12 +8,12 @@ use ::admin::source::CibLocation;
 use base::Time;
 use cib::journal::Journal;
 use crm_language::embedded::{self, Format, Scope};
+use forecast::{Facts, Voters};
 use plans::Seen;
 use rand::SeedableRng;
 use rand::rngs::StdRng;
 use scheduler::model::Role;
 use scheduler::whatif::Placement;
-use status::forecast::{Facts, Voters};
 use status::secrets::Secrets;
 
 use crate::stack::document::CLONED;

@@ -13,10 +13,15 @@ use scheduler::services::Exempt;
 use scheduler::unready::Unready;
 use scheduler::whatif::{Events, Placement, Unfenceable};
 use scheduler::{ClusterState, Input};
+use status::model::{ReadyState, Time, build};
+use status::problems::NotSurvived;
+use status::readings::Survival;
 use xml::Element;
 
-use super::{Facts, Forecast, Forecaster, Loss};
-use crate::model::ReadyState;
+use crate::forecaster::{self, Facts, Forecast, Forecaster, Loss};
+
+#[cfg(test)]
+mod tests;
 
 /// The idle cluster against which failures are simulated.
 pub struct Baseline {
@@ -104,7 +109,7 @@ impl Baseline {
         Baseline {
             input,
             keeps_quorum: false,
-            unavailable: super::unavailable(&end.cib, input),
+            unavailable: forecaster::unavailable(&end.cib, input),
             unready,
             unchecked,
             notes: state.cluster_notes(),
@@ -128,8 +133,7 @@ impl Baseline {
     /// Calls `work` with a simulator for this thread.
     pub fn simulate<T>(&self, work: impl FnOnce(&FailureSimulator<'_>) -> T) -> T {
         let state = scheduler::status(&self.cib, self.input);
-        let forecaster =
-            Forecaster { is_brief: true, ..Forecaster::new(&state, self.input, &self.facts) };
+        let forecaster = Forecaster::new(&state, self.input, &self.facts).brief();
         work(&FailureSimulator { baseline: self, forecaster })
     }
 
@@ -165,6 +169,25 @@ impl Baseline {
         }
         all
     }
+}
+
+/// Simulates the failure of each online node, for the status. `None` if it was cancelled.
+pub fn of_each_node(
+    cib: &Arc<Element>,
+    facts: Facts,
+    is_cancelled: impl Fn() -> bool,
+) -> Option<Survival> {
+    let input = build::input(cib, Time::now().s());
+    let mut survival = Survival::default();
+    for outcome in Baseline::new(cib, input, facts).try_all(1, is_cancelled)? {
+        let node = outcome.failed.first()?.to_string();
+        survival.survived.insert(node.clone(), outcome.is_survived());
+        if !outcome.is_survived() {
+            let resources = outcome.lost.iter().map(|loss| loss.resource.to_string()).collect();
+            survival.not_survived.push(NotSurvived { node, resources });
+        }
+    }
+    Some(survival)
 }
 
 /// The resources of which it is unknown whether another online node could run them.

@@ -1,9 +1,4 @@
-//! Predicts what the cluster does after a failure or a change.
-//!
-//! `whatif`, `survive`, the status, every plan, the turn, the trial and the page use this one
-//! function, [`Forecaster::predict`]. It counts the [votes](Voters), asks [`coverage`] what fences
-//! each node, runs the scheduler until the cluster is idle, and lists the
-//! [services](scheduler::services) that are lost.
+//! Makes a [`Forecast`] from a state of the cluster, and events or a changed CIB.
 
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -18,19 +13,14 @@ use scheduler::whatif::{
     self, Change, EventError, Events, Placement, SettleOptions, Settled, Unfenceable,
 };
 use scheduler::{ClusterState, Input};
+use status::coverage::{Coverage, Known, coverage};
+use status::model::ReadyState;
+use status::readiness::Readiness;
+use status::readings::Readings;
+use status::{View, problems};
 use xml::Element;
 
-use crate::coverage::{Coverage, Known, coverage};
-use crate::model::ReadyState;
-use crate::readiness::Readiness;
-use crate::{View, problems};
-
-pub mod survival;
-#[cfg(test)]
-mod tests;
-mod votes;
-
-pub use votes::{Member, QuorumOptions, Voters};
+use crate::Voters;
 
 /// What is known besides the CIB.
 #[derive(Clone, Debug, Default)]
@@ -42,6 +32,11 @@ pub struct Facts {
 }
 
 impl Facts {
+    /// What the daemons of this node have reported.
+    pub fn of_readings(readings: &Readings) -> Facts {
+        Facts { voters: Voters::of_readings(readings), readiness: readings.readiness.clone() }
+    }
+
     /// For a plan, which shows what the cluster tries first.
     pub fn of_voters(voters: Option<Voters>) -> Facts {
         Facts { voters, ..Facts::default() }
@@ -60,6 +55,7 @@ pub struct Loss {
     pub demoted: bool,
 }
 
+/// What the cluster will have done when it is idle again.
 pub struct Forecast {
     /// A description of each event.
     pub events: Vec<String>,
@@ -119,10 +115,10 @@ pub struct Forecaster<'a> {
     input: Input,
     facts: &'a Facts,
     placement: Placement,
-    unready: Vec<Unready>,
-    /// That of `before`.
+    pub(crate) unready: Vec<Unready>,
+    /// What would fence each node in `before`.
     coverage: OnceCell<Coverage>,
-    /// Whether to skip the transition that only confirms that nothing is lost.
+    /// See [`brief`](Self::brief).
     is_brief: bool,
 }
 
@@ -132,6 +128,11 @@ impl<'a> Forecaster<'a> {
         let unready = facts.readiness.judge(&placement, input.now).unready();
         let coverage = OnceCell::new();
         Forecaster { before, input, facts, placement, unready, coverage, is_brief: false }
+    }
+
+    /// Skips the last transition of each forecast, if it only confirms that nothing is lost.
+    pub(crate) fn brief(self) -> Forecaster<'a> {
+        Forecaster { is_brief: true, ..self }
     }
 
     /// How the cluster reacts to the events.
@@ -333,15 +334,12 @@ fn view(cib: &Arc<Element>, input: Input, readiness: Arc<Readiness>) -> View {
     View { sched, cib: cib.clone(), now: input.now, live: None, readiness }
 }
 
-pub(crate) fn coverage_of(
-    cib: &Arc<Element>,
-    input: Input,
-    readiness: &Arc<Readiness>,
-) -> Coverage {
+/// What would fence each node, given the nodes' reports on their fence devices.
+pub fn coverage_of(cib: &Arc<Element>, input: Input, readiness: &Arc<Readiness>) -> Coverage {
     coverage(&view(cib, input, readiness.clone()), &Known::default())
 }
 
 /// The services that the problem list calls unavailable.
-fn unavailable(cib: &Arc<Element>, input: Input) -> Vec<String> {
+pub(crate) fn unavailable(cib: &Arc<Element>, input: Input) -> Vec<String> {
     problems::unavailable(&view(cib, input, Arc::default()))
 }

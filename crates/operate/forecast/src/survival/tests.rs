@@ -1,4 +1,3 @@
-use super::survival::Baseline;
 use super::*;
 
 /// Every fifth conformance input. No resource may remain on a failed node.

@@ -5,24 +5,8 @@
 use scheduler::Cluster;
 use scheduler::model::{Node, NodeKind};
 use scheduler::whatif::Events;
-
-use crate::problems::{Observed, Votes, Witness};
-
-/// A member of the ring.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
-pub struct Member {
-    pub id: u32,
-    pub name: String,
-    pub votes: u32,
-}
-
-/// The options of votequorum that do not show in its numbers.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-pub struct QuorumOptions {
-    /// With `auto_tie_breaker`, the id of the member whose half wins.
-    pub tie_breaker: Option<u32>,
-    pub waits_for_all: bool,
-}
+use status::problems::{Observed, Votes, Witness};
+use status::readings::{Member, QuorumOptions, Readings};
 
 /// Who votes in this partition.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -73,8 +57,14 @@ impl Voters {
         })
     }
 
+    /// `None` while votequorum does not respond.
+    pub fn of_readings(readings: &Readings) -> Option<Voters> {
+        let engine = readings.engine.as_ref()?;
+        Voters::new(&readings.observed, &engine.members, engine.quorum_options)
+    }
+
     /// For a CIB without its engine: one vote for each cluster node, and `two_node` for two.
-    pub(super) fn assumed(state: &Cluster) -> Voters {
+    pub(crate) fn assumed(state: &Cluster) -> Voters {
         let all = state.nodes.iter().filter(|it| it.kind == NodeKind::Cluster);
         let (present, absent): (Vec<&Node>, Vec<&Node>) =
             all.partition(|it| it.online && !it.unclean);
@@ -126,7 +116,7 @@ impl Voters {
 
     /// `None` if the events change no vote. `id_of` returns the id of a node in the CIB, whose name
     /// may be unknown to the engine.
-    pub(super) fn quorum_after(
+    pub(crate) fn quorum_after(
         &self,
         events: &Events,
         id_of: &dyn Fn(&str) -> Option<String>,

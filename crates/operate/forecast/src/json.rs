@@ -6,8 +6,9 @@ use scheduler::explain::json;
 use scheduler::model::Role;
 use scheduler::whatif::{Change, Locations, Placement, Unfenceable};
 use serde_json::{Value, json};
-use status::forecast::Forecast;
-use status::forecast::survival::{Baseline, Verdict};
+
+use crate::Forecast;
+use crate::survival::{Baseline, Verdict};
 
 /// The output of `quorate whatif --json`.
 pub fn whatif_json(forecast: &Forecast) -> Value {

@@ -1,4 +1,4 @@
-//! Benchmarks the simulation of every one-node and two-node failure: `cargo bench -p status
+//! Benchmarks the simulation of every one-node and two-node failure: `cargo bench -p forecast
 //! --bench survive [-- NODES RESOURCES]`. The default is 16 nodes and 500 resources, all running.
 
 #![allow(clippy::unwrap_used)]
@@ -7,9 +7,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Instant;
 
+use forecast::Facts;
+use forecast::survival::Baseline;
 use scheduler::{Input, PlanOptions};
-use status::forecast::Facts;
-use status::forecast::survival::Baseline;
 
 fn main() {
     let sizes: Vec<usize> = std::env::args().filter_map(|word| word.parse().ok()).collect();

@@ -1,14 +1,19 @@
+//! The answers on readiness, and that the problems and the forecast agree with them.
+#![allow(clippy::unwrap_used, reason = "a test that cannot be set up fails")]
+
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use scheduler::Input;
-use scheduler::whatif::{SettleOptions, settle};
+use scheduler::whatif::{Placement, SettleOptions, settle};
 
-use super::*;
-use crate::View;
-use crate::forecast::survival::{self, Baseline};
-use crate::forecast::{Facts, coverage_of};
-use crate::problems::rules::{Checker, Setup};
-use crate::problems::{Kind, Level, Observed, Severity, problems};
+use forecast::survival::{self, Baseline};
+use forecast::{Facts, coverage_of};
+use status::View;
+use status::problems::rules::{Checker, Setup};
+use status::problems::{Kind, Level, Observed, Severity, problems};
+use status::readiness::*;
+use xml::Element;
 
 const NOW: i64 = 5000;
 
