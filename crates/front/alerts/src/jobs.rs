@@ -25,7 +25,7 @@ pub fn run(args: &[String]) -> i32 {
             trigger.clear();
             // A controller that starts runs this program again.
             programs::wait::until_true(Duration::MAX, Duration::from_secs(5), || {
-                plans::takeover::serve().is_ok() || !paths::EVENTS_SOCKET.path().exists()
+                plans::jobs::takeover::serve().is_ok() || !paths::EVENTS_SOCKET.path().exists()
             });
         })
     });

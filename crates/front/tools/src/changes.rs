@@ -6,11 +6,10 @@ use std::time::Duration;
 use admin::change::CommitError;
 use admin::describe::{describe, summarize};
 use admin::error::AdminError;
-use admin::plan;
 use admin::review::Force;
-use admin::secrets;
 use admin::source::{CibLocation, OpenMode, Source};
 use admin::undo::{UndoError, before_and_after, last_manual_change, number, undo, version_of};
+use admin::{plan, secrets};
 use base::CrmExit;
 use cib::journal::{Journal, Walk};
 use cib::merge;
@@ -236,7 +235,7 @@ fn undo_change(location: &CibLocation, parsed: &Parsed) -> Result<CrmExit, Fail>
     let undone = copy.document().map_err(plans::Error::unreachable)?;
     let undone = merge::merge(&now, &undone, &now)
         .map_err(|all| failure(CommitError::Conflicts(all).into()))?;
-    let stops = plans::stops::needed(&now, &undone, Time::now())?;
+    let stops = plans::jobs::stops::needed(&now, &undone, Time::now())?;
     let known = (build::input(&now, Time::now().s()), Local(location.clone()).voters());
     let predicted =
         Prediction::new(&stops, (&now, &undone), &[], &[], known, &secrets::of(&[&now, &undone]));

@@ -147,7 +147,7 @@ pub(crate) fn preview(
                 Ok(proposal) => {
                     // Upstream's commands delete a resource at once.
                     let stops = (name == "undo").then(|| {
-                        plans::stops::needed(&outcome.before, &outcome.after, Time::now())
+                        plans::jobs::stops::needed(&outcome.before, &outcome.after, Time::now())
                     });
                     let stops = stops.and_then(Result::ok).unwrap_or_default();
                     let effects = proposal.map(|it| it.effects).unwrap_or_default();

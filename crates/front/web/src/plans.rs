@@ -9,7 +9,7 @@ use std::time::Duration;
 pub use access::{Request, role_for};
 
 use ::plans::Proposal;
-use ::plans::trial::Limits;
+use ::plans::jobs::trial::Limits;
 use admin::review::Force;
 use ring::rand::SystemRandom;
 

@@ -2,7 +2,7 @@
 
 use std::os::unix::fs::MetadataExt;
 
-use status::job_summary::JobSummary;
+use status::jobs::JobSummary;
 use status::model::Time;
 
 /// An unreadable file counts as a stuck job.

@@ -4,7 +4,7 @@ use std::io::ErrorKind;
 
 use base::paths::NODE_JOB_SUMMARY;
 use serde::{Deserialize, Serialize};
-use status::job_summary::JobSummary;
+use status::jobs::JobSummary;
 
 use crate::error::Error;
 use crate::job::{JobId, Rank, Step};

@@ -13,7 +13,7 @@ use base::{NodeId, Time};
 use part::Part;
 use peers::Peers;
 pub use state::{Secrets, State};
-use status::job_summary::JobSummary;
+use status::jobs::JobSummary;
 
 use crate::job::{Attempt, JobId, Rank, Record, Step, Verdict};
 use crate::message::{Delay, Force, JobMessage, Report};

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use corosync_client::quorum::Quorum;
 use programs::wait;
-use status::job_summary::JobSummary;
+use status::jobs::JobSummary;
 use status::model::Time;
 
 use crate::cluster::Cluster;

@@ -8,12 +8,12 @@ use status::model::build;
 use status::secrets::Secrets;
 use xml::Element;
 
-use crate::deletion::{Begun, Deletion};
 use crate::error::{Error, ErrorKind, Result};
+use crate::jobs::deletion::{Begun, Deletion};
+use crate::jobs::trial::{Limits, Trial};
+use crate::jobs::unit_tasks::UnitTasks;
 use crate::service::Adoption;
 use crate::store::{require_permission, store};
-use crate::trial::{Limits, Trial};
-use crate::unit_tasks::UnitTasks;
 use crate::{ChangeNumber, Effect, Host, NotRunning, Prediction, Proposal, Seen, propose};
 
 #[derive(Clone, Debug, Default)]

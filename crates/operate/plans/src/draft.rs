@@ -2,9 +2,8 @@
 
 use std::time::Duration;
 
-use crate::{
-    Effect, FenceAction, Host, Op, Options, Section, Seen, TOOL, configure, declared, turns,
-};
+use crate::jobs::turns;
+use crate::{Effect, FenceAction, Host, Op, Options, Section, Seen, TOOL, configure, declared};
 use admin::cluster::Cluster;
 use admin::error::AdminError;
 use admin::nvpairs::{self, AttributeError, Selector};
@@ -15,12 +14,12 @@ use admin::{nodes, restart};
 use crm_language::embedded::{Format, Scope};
 use crm_language::session::Session;
 use status::View;
+use status::jobs::turn::Holder;
 use status::model::ResourceRole;
-use status::turn::Holder;
 use xml::Element;
 
 use crate::error::{Error, ErrorKind, Result};
-use crate::relocation::Relocation;
+use crate::jobs::relocation::Relocation;
 use crate::service::{self, Adoption, Parts};
 use base::secrets::{HIDDEN, has_mask, is_mask_of};
 use status::secrets::Secrets;
@@ -180,7 +179,7 @@ impl Draft<'_> {
                 let is_promotable = seen.model.resource(resource).is_some_and(|it| it.promotable);
                 if let Some(node) = to.as_ref().filter(|_| is_promotable && self.force == Force::No)
                 {
-                    crate::relocation::require_promotion_score(&seen, resource, node)?;
+                    crate::jobs::relocation::require_promotion_score(&seen, resource, node)?;
                 }
                 let role = is_promotable.then_some(ResourceRole::Promoted);
                 let goal =

@@ -14,7 +14,7 @@ use status::secrets::Secrets;
 use xml::Element;
 
 use crate::jobs::Step;
-use crate::turns::Here;
+use crate::jobs::turns::Here;
 use crate::{Local, Op, Proposal, Seen, propose};
 
 /// Three online nodes.
@@ -67,16 +67,16 @@ pub fn finished(cib: &Element) -> (Element, Vec<String>) {
     let here = Here { node: "n1".into(), boot: String::new(), is_command_gone: false };
     let mut now = Time::now();
     loop {
-        let end = crate::simulate::settled(cib, &[], Time::now());
+        let end = crate::prediction::settled(cib, &[], Time::now());
         actions
             .extend(end.executed.iter().map(|it| format!("{} {}", it.task, base_id(&it.resource))));
         now = crate::jobs::after(now, 100);
         let idle_for = Some(Duration::from_secs(60));
         let seen = Seen { now, idle_for, ..seen(&end.cib) };
-        let Some(Step::Change(_, next)) = crate::takeover::due(&seen, &here) else {
+        let Some(Step::Change(_, next)) = crate::jobs::takeover::due(&seen, &here) else {
             return (seen.cib, actions);
         };
-        for id in crate::stops::missing_from(&next, &seen.cib) {
+        for id in crate::jobs::stops::missing_from(&next, &seen.cib) {
             assert_eq!(seen.model.resource(&id).unwrap().instances, [], "{id} is deleted");
         }
         cib = next;

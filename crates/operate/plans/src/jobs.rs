@@ -1,34 +1,54 @@
-//! Carries out the [jobs](status::jobs) in the CIB.
+//! The jobs that are [stored in the CIB](status::jobs).
 //!
-//! Each job decides on its next [`Step`] without I/O. The command that created the job performs the
-//! steps at once. A process on every node ([`serve`](crate::takeover::serve)) performs those that stay undone. A step's
-//! change applies only to the CIB version that it was decided on, so it happens only once.
+//! Each kind of job is one module, which has its record, the decision on its next [`Step`], and the
+//! function with which a command follows it:
+//!
+//! | module | job |
+//! |---|---|
+//! | [`trial`] | reverts a change that stops a service |
+//! | [`deletion`] | stops resources before a change deletes them |
+//! | [`relocation`] | removes the constraint of a move |
+//! | [`unit_tasks`] | runs `systemctl` on the nodes |
+//! | [`failover_test`] | moves a service through all nodes |
+//! | [`turns`] | takes one node out of the cluster for planned work |
+//!
+//! A decision is a pure function of the record and a [`Seen`]. A [`Watch`] keeps that up to date,
+//! and performs the steps. The command that created a job performs them at once. The worker on each
+//! node performs those that stay undone ([`takeover`]). A step's change applies only to the CIB
+//! version that it was decided on, so it happens only once.
 
-use std::time::{Duration, Instant};
+pub mod ages;
+mod cancellation;
+mod deferred;
+pub mod deletion;
+pub mod failover_test;
+pub mod relocation;
+mod seen;
+pub mod stops;
+pub mod takeover;
+pub mod trial;
+pub mod turns;
+pub mod unit_tasks;
+mod watch;
 
-use admin::change::{CibStore, PatchError};
-use admin::idle::{DcState, Idle};
-use admin::source::{Call, CibLocation, OpenMode, Source, call};
-use admin::wait_idle::Dc;
-use base::author::JOB_CLIENT;
-use cib::{CibVersion, merge};
+use std::time::Duration;
+
 use status::model::Time;
-use status::turn::Turn;
 use xml::Element;
 
-use crate::ages::Ages;
-use crate::error::{Error, ErrorKind, Result};
-use crate::{Effect, Local, Seen, effects};
+use crate::Effect;
 
-const POLL_INTERVAL: Duration = Duration::from_millis(250);
-/// Rules and failure timeouts change the state without a change of the CIB.
-const REREAD_INTERVAL: Duration = Duration::from_secs(5);
+pub use cancellation::Cancellation;
+pub use seen::Seen;
+pub use watch::{Watch, await_join};
+
 /// The CIB may look idle between an action's result and the attributes that follow from it.
 pub const QUIET: Duration = Duration::from_secs(1);
 
+/// What a job needs next.
 #[derive(Debug, PartialEq)]
 pub enum Step {
-    /// The text follows "Waiting for".
+    /// Nothing is to be done yet. The text says what the job waits for, such as "db to stop on n1".
     Wait(String),
     /// Writes this CIB, then sends the requests. Sent first, they would outdate the write, and the
     /// step would repeat.
@@ -36,6 +56,7 @@ pub enum Step {
 }
 
 impl Step {
+    /// The step that makes this change to the CIB, and sends no request.
     pub(crate) fn edit(seen: &Seen, edit: impl FnOnce(&mut Element)) -> Step {
         let mut cib = seen.cib.clone();
         edit(&mut cib);
@@ -46,211 +67,12 @@ impl Step {
 /// The nodes end a stage at its deadline. If they have not after this time, they cannot.
 pub(crate) const OVERDUE_S: u32 = 60;
 
+/// The deadline of a stage that begins now.
 pub(crate) fn after(now: Time, seconds: u32) -> Time {
     Time::from_s(now.s() + i64::from(seconds))
 }
 
+/// The beginning of a stage with this deadline and limit.
 pub(crate) fn before(deadline: Time, seconds: u32) -> Time {
     Time::from_s(deadline.s() - i64::from(seconds))
-}
-
-impl Seen {
-    /// Makes the jobs measure on the monotonic clock. Returns whether their stages have changed.
-    pub fn observe_ages(&mut self, ages: &mut Ages, now: base::Time) -> bool {
-        let has_changed = ages.observe(now, &self.cib, &self.model);
-        self.ages.clone_from(ages);
-        has_changed
-    }
-
-    /// The age of the stage that has stored this deadline, `limit_s` after its beginning.
-    pub(crate) fn age_before(&self, deadline: Time, limit_s: u32) -> Duration {
-        let by_wall_clock = self.now.s().saturating_sub(before(deadline, limit_s).s());
-        self.ages.of(deadline).unwrap_or(Duration::from_secs(by_wall_clock.try_into().unwrap_or(0)))
-    }
-
-    pub(crate) fn has_passed(&self, deadline: Time, limit_s: u32) -> bool {
-        self.age_before(deadline, limit_s).as_secs() >= limit_s.into()
-    }
-
-    pub(crate) fn age(&self, since: Time) -> Duration {
-        self.age_before(since, 0)
-    }
-
-    pub(crate) fn has_lasted(&self, since: Time, seconds: u32) -> bool {
-        self.age(since).as_secs() >= seconds.into()
-    }
-
-    /// [`Turn::is_stuck`], independent of the wall clocks.
-    pub fn is_stuck(&self, turn: &Turn) -> bool {
-        match self.ages.of(turn.stage_since) {
-            Some(age) => turn.is_stuck_after(age.as_secs()),
-            None => turn.is_stuck(self.now),
-        }
-    }
-}
-
-/// Call it before reading the CIB on which a new job is planned.
-///
-/// # Errors
-/// After `limit`, a join may still replace that CIB.
-pub fn await_join(
-    location: &CibLocation,
-    limit: Duration,
-    waiting: &mut dyn FnMut(&str),
-) -> Result<()> {
-    let mut dc = Dc::new(location.is_local());
-    let mut what = String::new();
-    let has_ended = || {
-        let is_pending = dc.is_join_pending();
-        if is_pending {
-            let source = location.open(crate::TOOL, OpenMode::ReadOnly).map_err(Error::unreachable);
-            let seen = source.and_then(|mut it| read(location, &mut it));
-            what = seen.map_or_else(|_| "the CIB manager".into(), |it| it.why_undecided());
-            waiting(&what);
-        }
-        !is_pending
-    };
-    if programs::wait::until_true(limit, POLL_INTERVAL, has_ended) {
-        return Ok(());
-    }
-    let detail = format!("The cluster is still waiting for {what}. Nothing was changed.");
-    Err(Error::new(ErrorKind::Busy, detail).with_help("`quorate status` shows what to do."))
-}
-
-/// A connection that follows the cluster's state.
-pub struct Watch {
-    location: CibLocation,
-    source: Source,
-    read_at: Instant,
-    polled_at: Instant,
-    dc: Dc,
-    dc_state: DcState,
-    idle: Idle,
-    ages: Ages,
-    shares_ages: bool,
-    pub seen: Seen,
-}
-
-impl Watch {
-    pub fn open(location: &CibLocation) -> Result<Watch> {
-        let mut source =
-            location.open(JOB_CLIENT, OpenMode::ReadWrite).map_err(Error::unreachable)?;
-        let seen = read(location, &mut source)?;
-        let (location, read_at) = (location.clone(), Instant::now());
-        let (dc, dc_state, idle) = (Dc::new(source.is_local()), DcState::Unknown, Idle::default());
-        let ages = if source.is_local() { Ages::load() } else { Ages::default() };
-        let (polled_at, shares_ages) = (read_at, false);
-        let mut watch = Watch {
-            location,
-            source,
-            read_at,
-            polled_at,
-            dc,
-            dc_state,
-            idle,
-            ages,
-            shares_ages,
-            seen,
-        };
-        watch.observe(true);
-        Ok(watch)
-    }
-
-    /// From now on, the other processes of this node learn when this one first saw each stage.
-    pub(crate) fn share_ages(&mut self) {
-        self.shares_ages = true;
-        self.ages.store();
-    }
-
-    /// Updates `seen`, at most four times in each second.
-    pub fn update(&mut self) -> Result<()> {
-        let is_due = || self.polled_at.elapsed() >= POLL_INTERVAL;
-        programs::wait::until_true(POLL_INTERVAL, POLL_INTERVAL, is_due);
-        self.polled_at = Instant::now();
-        let query = Call { op: "cib_query", options: call::NO_CHILDREN, ..Call::default() };
-        let root = self.source.call(&query).map_err(Error::unreachable)?.output;
-        let is_same = root.is_some_and(|it| CibVersion::of(&it) == CibVersion::of(&self.seen.cib));
-        if !is_same || self.read_at.elapsed() > REREAD_INTERVAL {
-            self.reread()?;
-        }
-        self.observe(!is_same);
-        Ok(())
-    }
-
-    /// A drain may last for days, so an idle DC is asked again only after a change.
-    fn observe(&mut self, has_changed: bool) {
-        if !self.seen.has_quorum_and_dc() {
-            self.dc_state = DcState::Unknown;
-        } else if has_changed || self.dc_state != DcState::Idle || !self.seen.model.status.at_rest {
-            self.dc_state = self.dc.ask_after_join().unwrap_or(DcState::Unknown);
-        }
-        (self.seen.now, self.polled_at) = (Time::now(), Instant::now());
-        self.seen.observe(&mut self.idle, self.dc.now(), self.dc_state);
-        if self.source.is_live()
-            && self.seen.observe_ages(&mut self.ages, self.dc.now())
-            && self.shares_ages
-        {
-            self.ages.store();
-        }
-    }
-
-    fn reread(&mut self) -> Result<()> {
-        (self.seen, self.read_at) = (read(&self.location, &mut self.source)?, Instant::now());
-        Ok(())
-    }
-
-    /// Replaces the configuration of `seen`. Returns false if the CIB has changed since.
-    pub fn write(&mut self, cib: &Element) -> Result<bool> {
-        let Some(patch) = merge::patch(&self.seen.cib, cib) else { return Ok(true) };
-        let is_written = match self.source.patch(&patch) {
-            Ok(()) => true,
-            Err(PatchError::Outdated) => false,
-            Err(PatchError::Other(why)) => {
-                let detail = format!("The CIB manager has rejected the change: {why}.");
-                return Err(Error::new(ErrorKind::Refused, detail));
-            }
-        };
-        if is_written {
-            self.idle = Idle::default();
-        }
-        self.reread()?;
-        self.observe(true);
-        Ok(is_written)
-    }
-
-    /// Performs a step. `waiting` receives what it waits for.
-    pub fn perform(&mut self, step: Step, waiting: &mut dyn FnMut(&str)) -> Result<()> {
-        match step {
-            Step::Wait(what) => waiting(&what),
-            Step::Change(requests, cib) => {
-                if !self.write(&cib)? {
-                    return Ok(());
-                }
-                let host = Local(self.location.clone());
-                for failed in requests.iter().filter_map(|it| effects::perform(&host, it).err()) {
-                    base::warning!("{failed}");
-                }
-            }
-        }
-        Ok(())
-    }
-
-    /// Returns false if the cluster is still busy after `timeout_s`.
-    pub fn until_idle(&mut self, timeout_s: u32, waiting: &mut dyn FnMut(&str)) -> Result<bool> {
-        let began = Instant::now();
-        while !self.seen.is_idle_for(QUIET) && began.elapsed().as_secs() < timeout_s.into() {
-            if self.seen.idle_for.is_none() {
-                waiting(&self.seen.activity());
-            }
-            self.update()?;
-        }
-        Ok(self.seen.idle_for.is_some())
-    }
-}
-
-fn read(location: &CibLocation, source: &mut Source) -> Result<Seen> {
-    let cib = source.document().map_err(Error::unreachable)?;
-    let voters = location.is_local().then(admin::problems::voters).flatten();
-    let secrets = admin::secrets::of(&[&cib]);
-    Ok(Seen::new(cib, voters, &secrets))
 }

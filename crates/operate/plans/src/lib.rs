@@ -8,19 +8,15 @@
 //! have filtered.
 
 mod affected;
-pub mod ages;
 pub mod arrivals;
 mod commands;
 pub mod commit;
 pub mod comparison;
 mod configure;
 pub mod declared;
-mod deferred;
-pub mod deletion;
 mod draft;
 pub mod effects;
 pub mod error;
-pub mod failover_test;
 #[cfg(test)]
 mod fixture;
 mod host;
@@ -29,37 +25,27 @@ mod number;
 mod objects;
 mod op;
 mod pairs;
+pub mod prediction;
 mod propose;
 pub mod refusal;
-pub mod relocation;
 mod run;
-mod seen;
 pub mod service;
-mod simulate;
 mod staying;
-pub mod stops;
 mod store;
-mod summary;
-pub mod takeover;
-pub mod trial;
-pub mod turns;
-pub mod unit_tasks;
 pub mod validate;
 mod warnings;
-pub mod whole_cluster;
 
 pub use draft::{confirm_off_warning, fencing_warning, may_operate};
 pub use effects::Effect;
 pub use error::{Error, ErrorKind};
 pub use host::{Host, Local, TOKEN_SET};
+pub use jobs::Seen;
 pub use number::ChangeNumber;
 pub use objects::changed_objects;
 pub use op::{Commit, FenceAction, NotRunning, Op, Outcome, Plan, Section};
+pub use prediction::{Prediction, Summary};
 pub use propose::{Proposal, propose};
 pub use run::Options;
-pub use seen::Seen;
-pub use simulate::Prediction;
-pub use summary::Summary;
 
 /// The client name in requests and messages.
 const TOOL: &str = "plan";

@@ -14,8 +14,8 @@ use xml::Element;
 
 use super::draft::Draft;
 use crate::error::{Error, ErrorKind, Result};
+use crate::jobs::trial::Limits;
 use crate::service::{self, Adoption};
-use crate::trial::Limits;
 use status::secrets::Secrets;
 
 const LIFETIME_MS: i64 = 600_000;
@@ -36,7 +36,7 @@ pub struct Proposal {
     pub placement: Placement,
     /// The resources that change or on which the cluster acts, with their groups and clones.
     pub affected: BTreeSet<String>,
-    /// Set it to put the change on [trial](crate::trial) when it is committed.
+    /// Set it to put the change on [trial](crate::jobs::trial) when it is committed.
     pub trial: Option<Limits>,
     /// Set if the nodes were asked about a service. The change is then always on trial.
     pub adoption: Option<Adoption>,
@@ -99,7 +99,7 @@ pub(crate) fn review(
     Ok(review.concerns().cloned().collect())
 }
 
-/// The resources that [stop](crate::stops) before the change.
+/// The resources that [stop](crate::jobs::stops) before the change.
 pub(crate) fn stops_before(
     host: &dyn Host,
     (real, merged): (&Element, &Element),
@@ -107,7 +107,7 @@ pub(crate) fn stops_before(
     effects: &[Effect],
 ) -> Result<Vec<String>> {
     let stops = match host.is_live() {
-        true => crate::stops::needed(real, merged, host.now())?,
+        true => crate::jobs::stops::needed(real, merged, host.now())?,
         false => Vec::new(),
     };
     match stops.first() {

@@ -1,7 +1,7 @@
 //! A service: an ordinary group that is described by its [`Parts`].
 //!
 //! A plan [asks](survey) the nodes, and [defines](define) the group. Its commit stores a
-//! [trial](crate::trial), and the [tasks](crate::unit_tasks) that follow it on each node.
+//! [trial](crate::jobs::trial), and the [tasks](crate::jobs::unit_tasks) that follow it on each node.
 
 mod group;
 mod parts;
@@ -21,9 +21,9 @@ pub use parts::{Mount, Parts, files_in, group_of};
 
 use self::parts::Kind;
 use crate::error::{Error, ErrorKind, Result};
-use crate::relocation::Relocation;
+use crate::jobs::relocation::Relocation;
+use crate::jobs::unit_tasks::Task;
 use crate::store::require_permission;
-use crate::unit_tasks::Task;
 use crate::{Host, NotRunning, Seen};
 
 /// What a plan has found out about the services that it defines.

@@ -1,4 +1,4 @@
-//! The process that performs one round of checks, after the node's [tasks](plans::unit_tasks).
+//! The process that performs one round of checks, after the node's [tasks](plans::jobs::unit_tasks).
 
 use std::io;
 
@@ -6,7 +6,7 @@ use admin::readiness::{Scope, read_from, request};
 use base::CrmExit;
 use pacemaker_client::attrd::Attrd;
 use pacemaker_client::readiness::{PROGRAM, Part, Requests};
-use plans::unit_tasks::{self, UnitTasks};
+use plans::jobs::unit_tasks::{self, UnitTasks};
 use serde_json::json;
 use status::clock;
 use status::readiness::{Host, Report};

@@ -6,7 +6,8 @@ use corosync_conf::file;
 use member::job::{HostStep, JobId, Step, recipes};
 use member::published::Published;
 use member::{Cluster, Error, nodes};
-use plans::{Seen, whole_cluster};
+use plans::Seen;
+use plans::prediction::whole_cluster;
 
 use crate::host::ThisHost;
 use crate::join_server::{Rejection, START_TIMEOUT};

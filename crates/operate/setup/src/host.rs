@@ -10,7 +10,7 @@ use member::nodes::Node;
 use member::sbd::Settings;
 use member::{Answer, Error, Host, Question};
 use plans::jobs::Watch;
-use plans::turns::{self, Hindrance};
+use plans::jobs::turns::{self, Hindrance};
 use programs::Program;
 
 use crate::machine::{self, TOOL};

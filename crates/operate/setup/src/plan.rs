@@ -4,8 +4,8 @@ use admin::source::CibLocation;
 use corosync_conf::text;
 use member::Rehearsed;
 use member::job::{HostStep, Job, Step};
-use plans::jobs::Watch;
-use plans::{Summary, turns};
+use plans::Summary;
+use plans::jobs::{Watch, turns};
 
 /// The lines of a plan.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -9,8 +9,7 @@ use forecast::harm::Harm;
 use member::Error;
 use plans::comparison::{Comparison, Reader};
 use plans::jobs::Watch;
-use plans::refusal;
-use plans::{Prediction, Seen};
+use plans::{Prediction, Seen, refusal};
 
 use crate::message::Report;
 use crate::plan::summary_lines;
@@ -172,7 +171,8 @@ mod tests {
                     </instance_attributes>";
         let resources = after.at_mut(&["configuration", "resources"]).unwrap();
         resources.child_with_id_mut("primitive", "power").unwrap().push(xml::parse(list).unwrap());
-        let predicted = plans::whole_cluster::addition(&seen, &after, &Default::default());
+        let predicted =
+            plans::prediction::whole_cluster::addition(&seen, &after, &Default::default());
         assert_eq!(predicted.forecast.end.not_fenced.len(), 1);
         assert!(predicted.harms.contains(&Harm::Fencing("n1".into())), "{:?}", predicted.harms);
     }
@@ -182,7 +182,7 @@ mod tests {
         let seen = Seen::new(cib(false), None, &Default::default());
         assert_eq!(seen.model.status.dc, None);
         let enable = |seen: &Seen| {
-            Some(plans::whole_cluster::addition(seen, &cib(true), &Default::default()))
+            Some(plans::prediction::whole_cluster::addition(seen, &cib(true), &Default::default()))
         };
         let refusal = Reaction::of(&seen, enable).permitted(Force::No).err().expect("a refusal");
         assert!(refusal.to_string().contains("would fence n1"), "{refusal}");

@@ -13,8 +13,7 @@ use member::job::Job;
 use member::job::recipes::{self, Leaving, Start};
 use member::nodes::{self, Node};
 use member::{Cluster, Error};
-use plans::jobs::Watch;
-use plans::turns;
+use plans::jobs::{Watch, turns};
 use xml::Element;
 
 use crate::plan::Plan;

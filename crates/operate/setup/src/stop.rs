@@ -13,7 +13,8 @@ use member::nodes::{Node, names};
 use member::published::Published;
 use member::stop::{Request, State};
 use member::{Answer, Cluster, Error, Question};
-use plans::{Seen, whole_cluster};
+use plans::Seen;
+use plans::prediction::whole_cluster;
 use programs::wait;
 
 use crate::machine::TOOL;

@@ -1,9 +1,12 @@
 //! Stores jobs in the CIB. A job is work that must be finished even if its command or node is lost.
 //!
-//! Each job is a [record](cib::jobs) in the status section, or else one of the [`alerts`].
+//! Each job is a [record](cib::jobs) in the status section, or else one of the [`alerts`]. This
+//! module reads and writes the records of all kinds, for the status and for the commands that must
+//! keep them. `plans::jobs` has each kind of job.
 
 pub mod alerts;
 mod summaries;
+pub mod turn;
 
 use cib::jobs::{ADOPTED, RECORD, SECTIONS, SUMMARY, value};
 use serde::Serialize;
@@ -14,7 +17,7 @@ use crate::model::Time;
 
 pub use alerts::summarized;
 pub use cib::jobs::PROGRAM;
-pub use summaries::summaries;
+pub use summaries::{JobSummary, summaries};
 
 /// With a job's name, the id of its element.
 pub use cib::jobs::PREFIX;

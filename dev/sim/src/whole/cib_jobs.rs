@@ -21,14 +21,14 @@ use std::collections::BTreeMap;
 
 use base::Time;
 use pacemaker::pacemakerd::core::Input;
+use plans::jobs::takeover;
+use plans::jobs::turns::Here;
+use plans::jobs::unit_tasks::Action;
 use plans::service::group_of;
-use plans::takeover;
-use plans::turns::Here;
-use plans::unit_tasks::Action;
 use rand::RngExt;
 use rand::rngs::StdRng;
+use status::jobs::turn::{Holder, Stage, Turn};
 use status::jobs::{Job, has_any};
-use status::turn::{Holder, Stage, Turn};
 use xml::Element;
 
 use self::change::Change;

@@ -4,7 +4,7 @@ use ::admin::cleanup::Cleanup;
 use generate::parts::{element, list, pairs};
 use pacemaker_client::cib::Op;
 use status::jobs::Job;
-use status::turn::{Stage, Turn};
+use status::jobs::turn::{Stage, Turn};
 use xml::Element;
 
 use super::cluster::{Cluster, Event};

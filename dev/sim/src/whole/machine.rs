@@ -6,7 +6,7 @@ use base::Time;
 use cib::fencing::watchdog::{self, SbdTimeout};
 use corosync::engine::ConnId;
 use member::voter::Duty;
-use plans::ages::Ages;
+use plans::jobs::ages::Ages;
 use witness::client::Memory;
 use witness::conf::Device;
 

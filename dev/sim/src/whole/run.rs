@@ -21,7 +21,7 @@ use base::Time;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
 use status::jobs::Job;
-use status::turn::Turn;
+use status::jobs::turn::Turn;
 
 use super::cib_jobs::CibJobs;
 use super::cleanup::clean_up_failures;

@@ -4,8 +4,8 @@ use ::admin::idle::{DcState, Idle};
 use base::Time;
 use cib::{CibVersion, merge};
 use pacemaker::controld::fsm::State;
-use plans::ages::Ages;
 use plans::jobs::Step;
+use plans::jobs::ages::Ages;
 use plans::{Effect, Seen};
 use xml::Element;
 

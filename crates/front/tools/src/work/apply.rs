@@ -8,7 +8,7 @@ use cli::{Command, Parsed, flag, operand, value};
 use plans::commit::Written;
 use plans::comparison::{Comparison, Reader};
 use plans::jobs::Watch;
-use plans::trial::{self, Limits, Verdict};
+use plans::jobs::trial::{self, Limits, Verdict};
 use plans::{ChangeNumber, Local, NotRunning, Op, Plan, Proposal, declared};
 use serde::Serialize;
 use serde_json::json;

@@ -2,7 +2,7 @@
 
 use admin::source::CibLocation;
 use cli::{Command, flag, operand};
-use status::turn::Holder;
+use status::jobs::turn::Holder;
 
 use super::turn::{self, Work};
 

@@ -5,25 +5,18 @@ use base::text::escape_line;
 use cli::{Command, Parsed, flag, operand};
 use member::published::{Ended, Published};
 use plans::comparison::Reader;
-use plans::deletion::Deletion;
-use plans::failover_test::FailoverTest;
-use plans::jobs::Step;
-use plans::relocation::Relocation;
-use plans::trial::Trial;
-use plans::unit_tasks::UnitTasks;
-use plans::{Seen, Summary, refusal, turns};
+use plans::jobs::{Cancellation, Step};
+use plans::{Seen, Summary, refusal};
 use status::incident::span;
-use status::job_summary::JobSummary;
-use status::jobs::{self, Job, PREFIX};
+use status::jobs::turn::Turn;
+use status::jobs::{self, Job, JobSummary, PREFIX};
 use status::model::Time;
-use status::turn::Turn;
 
 use super::{Console, FOLLOW_LIMIT, failed};
 use crate::output::{Fail, print_best_effort, print_error};
 
 /// An action that hangs is a common reason to cancel, and the administrator must attend to it.
 const LIMIT_IF_BUSY: std::time::Duration = std::time::Duration::from_secs(3);
-const NOT_MADE: &str = "The change is not made, and its resources may run again.";
 
 pub fn command() -> Command {
     let cancel = cli::command("cancel", "end a job, and undo what it has begun").args([
@@ -132,7 +125,7 @@ fn show_cancel(
         return Ok(());
     }
     let seen = super::watch(location)?.seen;
-    let (step, _) = undoing(&seen, &job.id, parsed.has("force"))?;
+    let step = undoing(&seen, &job.id, parsed.has("force"))?.step;
     let summary = checked(&seen, &step, parsed.has("force"))?;
     console.section("Changes", [change]);
     summary.iter().for_each(|it| console.summary(it));
@@ -169,7 +162,7 @@ fn cancel(
         if !jobs::summaries(&seen.cib, seen.now).iter().any(is_same) {
             return Err(failed("the job has ended by itself; nothing was changed"));
         }
-        let (step, result) = undoing(seen, &job.id, is_forced)?;
+        let Cancellation { step, result } = undoing(seen, &job.id, is_forced)?;
         let announced = checked(seen, &step, is_forced)?.unwrap_or_default().announced();
         let reader = Reader::begin(location, announced);
         let limit = if seen.idle_for.is_some() { FOLLOW_LIMIT } else { LIMIT_IF_BUSY };
@@ -185,61 +178,11 @@ fn cancel(
     }
 }
 
-/// The step that cancels a job, and its result in words.
-fn undoing(seen: &Seen, name: &str, is_forced: bool) -> Result<(Step, String), Fail> {
-    if let (FailoverTest::NAME, Ok(Some(test))) = (name, FailoverTest::of(&seen.cib)) {
-        let result = format!("The test ends, and {} returns to {}.", test.resource, test.origin);
-        return Ok((test.finish(seen, None), result));
+/// The step that cancels a job, as far as the user's roles allow it.
+fn undoing(seen: &Seen, name: &str, is_forced: bool) -> Result<Cancellation, Fail> {
+    let mut cancellation = Cancellation::of(seen, name, is_forced)?;
+    if let (Turn::NAME, Step::Change(_, cib)) = (name, &mut cancellation.step) {
+        super::turn::keep_defaults_if_denied(&seen.cib, cib);
     }
-    if let (Deletion::NAME, Ok(Some(job))) = (name, Deletion::of(&seen.cib)) {
-        return Ok((job.cancel(seen), NOT_MADE.into()));
-    }
-    match (name, Turn::of(&seen.cib), Trial::of(&seen.cib), Relocation::of(&seen.cib)) {
-        (Turn::NAME, Ok(Some(turn)), ..) => {
-            let mut cib = turns::cancel(&turn, seen, is_forced)?;
-            super::turn::keep_defaults_if_denied(&seen.cib, &mut cib);
-            let standby = if turn.keeps_standby { "" } else { ", and so has its standby" };
-            Ok((
-                Step::Change(Vec::new(), cib),
-                format!("The turn of {} has ended{standby}.", turn.node),
-            ))
-        }
-        (Trial::NAME, _, Ok(Some(trial)), _) if !trial.is_committed() => {
-            Ok((trial.cancel(seen), NOT_MADE.into()))
-        }
-        (Trial::NAME, _, Ok(Some(trial)), _) if !trial.is_reverted() => {
-            let step = trial.cancel(seen);
-            if matches!(&step, Step::Change(_, cib) if matches!(Trial::of(cib), Ok(Some(_)))) {
-                return Ok((step, "The change is reverted.".into()));
-            }
-            removal(
-                seen,
-                name,
-                is_forced,
-                "a later change of the same settings prevents the revert",
-            )
-        }
-        (Trial::NAME, _, Ok(Some(_)), _) => {
-            removal(seen, name, is_forced, "the change is already being reverted")
-        }
-        (Relocation::NAME, .., Ok(Some(job))) => {
-            Ok((job.cancel(seen), "The constraints of the move are removed.".into()))
-        }
-        (UnitTasks::NAME, ..) => {
-            removal(seen, name, is_forced, "a unit may stay stopped, or enabled at boot")
-        }
-        _ => removal(seen, name, is_forced, "this user or this release cannot read the job"),
-    }
-}
-
-/// Removes a job that cannot be undone.
-fn removal(seen: &Seen, name: &str, is_forced: bool, why: &str) -> Result<(Step, String), Fail> {
-    if !is_forced {
-        return Err(failed(format!(
-            "nothing was changed: {why}. --force removes the job as it is"
-        )));
-    }
-    let mut cib = seen.cib.clone();
-    jobs::remove(&mut cib, name);
-    Ok((Step::Change(Vec::new(), cib), "The job is removed. Nothing was undone.".into()))
+    Ok(cancellation)
 }

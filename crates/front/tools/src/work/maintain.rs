@@ -5,8 +5,8 @@ use std::time::Duration;
 use admin::source::CibLocation;
 use cli::{Command, flag, operands};
 use programs::{Cause, Program};
+use status::jobs::turn::{Holder, Stage};
 use status::model::NodeKind;
-use status::turn::{Holder, Stage};
 
 use super::failed;
 use super::turn::{self, Work};
@@ -40,7 +40,7 @@ pub fn main(location: &CibLocation, args: &[String]) -> i32 {
                 "run this on the node, without CIB_file, CIB_shadow and CIB_server",
             ));
         }
-        let process = plans::turns::this_process().map_err(|error| {
+        let process = plans::jobs::turns::this_process().map_err(|error| {
             failed(format!("cannot read /proc/self/stat: {error}. Mount /proc"))
         })?;
         let mut work = Work::new(location, parsed, None, Holder::Command { process, reboots })?;

@@ -3,7 +3,7 @@
 use admin::source::CibLocation;
 use cli::{Command, flag, operand};
 use plans::comparison::Reader;
-use plans::relocation::Relocation;
+use plans::jobs::relocation::Relocation;
 use plans::{Local, Op, Plan, Seen};
 use status::jobs::Job;
 use status::model::{Location, Resource, ResourceRole, ResourceState};

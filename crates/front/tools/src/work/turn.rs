@@ -7,13 +7,13 @@ use std::time::{Duration, Instant};
 use admin::source::CibLocation;
 use cli::{Arg, Parsed, flag, value};
 use plans::comparison::Reader;
+use plans::jobs::turns::{self, Answer, Here, Request};
 use plans::jobs::{Step, Watch};
-use plans::turns::{self, Answer, Here, Request};
 use plans::{ErrorKind, Host, Local, Op, Prediction, Seen, Summary, refusal};
 use status::jobs::Job;
+use status::jobs::turn::{Holder, Stage, Turn};
 use status::model::NodeKind;
 use status::readiness::Readiness;
-use status::turn::{Holder, Stage, Turn};
 use xml::Element;
 
 use super::{Console, failed, seconds};

@@ -9,7 +9,7 @@ use cib::CibVersion;
 use plans::commit::Written;
 use plans::comparison::{Comparison, Reader};
 use plans::jobs::Watch;
-use plans::trial::{self, Verdict};
+use plans::jobs::trial::{self, Verdict};
 use plans::{Proposal, effects};
 
 use super::access::{self, Request};

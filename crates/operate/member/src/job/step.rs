@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use corosync_client::measurements::Measurements;
 use serde::{Deserialize, Serialize};
-pub use status::turn::Absence;
+pub use status::jobs::turn::Absence;
 
 use crate::nodes::Node;
 use crate::question::{Answer, Question};

@@ -17,7 +17,7 @@ use xml::Element;
 
 use super::Parts;
 use crate::error::{Error, ErrorKind, Result};
-use crate::unit_tasks::{Action, Task};
+use crate::jobs::unit_tasks::{Action, Task};
 use crate::{Seen, TOOL, configure};
 
 /// A killed command leaves its question behind.

@@ -15,7 +15,8 @@ use agents::find::AgentDirs;
 use agents::run;
 use cib::merge;
 use member::Error;
-use plans::{Seen, whole_cluster};
+use plans::Seen;
+use plans::prediction::whole_cluster;
 use status::coverage::Known;
 use xml::Element;
 

@@ -10,7 +10,7 @@ use corosync_conf::file;
 use member::Error;
 use member::nodes::{self, names};
 use member::stop::{Request, State};
-use plans::whole_cluster::put_all_in_standby;
+use plans::prediction::whole_cluster::put_all_in_standby;
 
 use super::barrier::Barrier;
 use super::{COROSYNC, STOP_TIMEOUT};

@@ -10,7 +10,7 @@ use cib::presence::MembershipAttr;
 use xml::Element;
 
 use super::{PREFIX, id_of};
-use crate::turn::Turn;
+use crate::jobs::turn::Turn;
 
 const ALERTS: [&str; 2] = ["configuration", "alerts"];
 

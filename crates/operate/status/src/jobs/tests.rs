@@ -1,5 +1,5 @@
 use super::*;
-use crate::turn::Turn;
+use crate::jobs::turn::Turn;
 
 const CURRENT: &[&str] = &[cib::jobs::SUPPORT_ATTRIBUTE, "#feature-set"];
 const EARLIER: &[&str] = &["#feature-set"];

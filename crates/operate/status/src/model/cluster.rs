@@ -6,7 +6,7 @@ use serde::Serialize;
 use utoipa::ToSchema;
 
 use super::time::Time;
-use crate::job_summary::JobSummary;
+use crate::jobs::JobSummary;
 use crate::words;
 
 /// The cluster as one caller may see it.

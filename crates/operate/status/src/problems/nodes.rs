@@ -11,8 +11,8 @@ use super::services::Service;
 use super::table::{Fencing, Finding, names};
 use super::{Cause, LostNode, Observed, Problem};
 use crate::jobs::Job;
+use crate::jobs::turn::Turn;
 use crate::model::Time;
-use crate::turn::Turn;
 use crate::{FenceEvent, FenceState, View};
 
 /// The number of failed fencing attempts at which the administrator must act. A single failure

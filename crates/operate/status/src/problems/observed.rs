@@ -1,6 +1,6 @@
 //! The input for the problem list that the CIB does not contain, such as votes and link states.
 
-use crate::job_summary::JobSummary;
+use crate::jobs::JobSummary;
 use crate::{FenceEvent, View};
 
 /// What the daemons of one node report. The default means that nothing is known, as for a CIB read

@@ -8,9 +8,8 @@ use pacemaker_client::retry_delay::Notice;
 use super::{Cause, Kind, Level, Link, LostNode, NotSurvived, Problem, Severity, Subject, Votes};
 use crate::facts::Failure;
 use crate::incident::time_of_day;
-use crate::job_summary::JobSummary;
-use crate::jobs::{Job, Unreadable};
-use crate::turn::{Stage, Turn};
+use crate::jobs::turn::{Stage, Turn};
+use crate::jobs::{Job, JobSummary, Unreadable};
 
 /// The state of the fencing of an unclean node.
 #[derive(Clone, Copy)]

@@ -1,7 +1,7 @@
 //! The changes that `quorate apply` and `quorate move` make to the service.
 
 use generate::parts::{element, pairs};
-use plans::trial::Trial;
+use plans::jobs::trial::Trial;
 use status::jobs::Job;
 use xml::Element;
 

@@ -6,8 +6,8 @@ use std::time::Duration;
 use base::Time;
 use plans::Seen;
 use status::jobs::has_any;
+use status::jobs::turn::{Holder, Progress, Stage, Turn};
 use status::model::Resource;
-use status::turn::{Holder, Progress, Stage, Turn};
 use xml::Element;
 
 use super::change::{has_failures, places};

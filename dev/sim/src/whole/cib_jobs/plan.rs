@@ -3,7 +3,7 @@
 
 use plans::{Seen, Summary};
 use status::jobs::has_any;
-use status::turn::Holder;
+use status::jobs::turn::Holder;
 use xml::Element;
 
 use super::command::Command;

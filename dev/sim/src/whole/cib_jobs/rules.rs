@@ -5,15 +5,15 @@ use std::collections::BTreeSet;
 
 use base::Time;
 use plans::Seen;
-use plans::deletion::Deletion;
-use plans::failover_test::FailoverTest;
 use plans::jobs::Step;
-use plans::relocation::Relocation;
-use plans::unit_tasks::UnitTasks;
+use plans::jobs::deletion::Deletion;
+use plans::jobs::failover_test::FailoverTest;
+use plans::jobs::relocation::Relocation;
+use plans::jobs::unit_tasks::UnitTasks;
 use status::jobs::Job;
+use status::jobs::turn::{Holder, Progress, Stage};
 use status::model::NodeState;
 use status::problems::Kind;
-use status::turn::{Holder, Progress, Stage};
 use xml::Element;
 
 use super::change::{Change, has_move, trial_of, version};

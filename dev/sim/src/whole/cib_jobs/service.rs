@@ -3,12 +3,12 @@
 use admin::review::Force;
 use generate::parts::pairs;
 use plans::Seen;
-use plans::deletion::Deletion;
-use plans::failover_test::{FailoverTest, Route, Stage, active_node};
 use plans::jobs::Step;
+use plans::jobs::deletion::Deletion;
+use plans::jobs::failover_test::{FailoverTest, Route, Stage, active_node};
+use plans::jobs::trial::{Limits, Trial};
+use plans::jobs::unit_tasks::{Action, Task, UnitTasks};
 use plans::service::{Parts, define, group_of};
-use plans::trial::{Limits, Trial};
-use plans::unit_tasks::{Action, Task, UnitTasks};
 use status::jobs::Job;
 use status::last_test::TestResult;
 use xml::Element;
@@ -46,7 +46,7 @@ pub(super) fn follow_add(seen: &Seen) -> Option<Step> {
 pub(super) fn remove(seen: &Seen, owner: &str) -> Option<Element> {
     let mut wanted = seen.cib.clone();
     wanted.at_mut(&["configuration", "resources"])?.retain_children(|it| it.id() != Some(ADDED));
-    let stops = plans::stops::needed(&seen.cib, &wanted, seen.now).ok()?;
+    let stops = plans::jobs::stops::needed(&seen.cib, &wanted, seen.now).ok()?;
     (!stops.is_empty() && Deletion::of(&seen.cib) == Ok(None)).then_some(())?;
     let (job, mut cib) = Deletion::begin(seen, (stops, &wanted), Force::No, TIMEOUT_S);
     job.store_as(&mut cib, owner, seen.now);

@@ -2,20 +2,19 @@
 
 use base::Time;
 use plans::Seen;
-use plans::deletion::Deletion;
-use plans::failover_test::FailoverTest;
 use plans::jobs::Step;
-use plans::relocation::Relocation;
-use plans::trial::{Limits, Trial};
-use plans::turns::{self, Answer, Here, Request};
+use plans::jobs::deletion::Deletion;
+use plans::jobs::failover_test::FailoverTest;
+use plans::jobs::relocation::Relocation;
+use plans::jobs::trial::{Limits, Trial};
+use plans::jobs::turns::{self, Answer, Here, Request};
 use status::jobs::Job;
-use status::turn::{Holder, Process, Progress, Stage};
+use status::jobs::turn::{Holder, Process, Progress, Stage};
 use xml::Element;
 
-use super::change;
 use super::command::{Command, Work};
 use super::rules::Rules;
-use super::{TIMEOUT_S, service, turn_of};
+use super::{TIMEOUT_S, change, service, turn_of};
 use crate::whole::cluster::Cluster;
 use crate::whole::mix::{SERVICE, seconds};
 use crate::whole::watch::Watch;

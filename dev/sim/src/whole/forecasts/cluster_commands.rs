@@ -5,8 +5,10 @@ use std::collections::BTreeSet;
 use ::admin::review::Force;
 use member::sbd::{check_votes, options};
 use pacemaker_client::cib::Op;
-use plans::turns::{self, Here};
-use plans::{refusal, takeover, whole_cluster};
+use plans::jobs::takeover;
+use plans::jobs::turns::{self, Here};
+use plans::prediction::whole_cluster;
+use plans::refusal;
 use witness::conf::is_configured;
 
 use super::commands::TARGET;

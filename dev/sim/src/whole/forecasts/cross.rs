@@ -7,8 +7,8 @@ use std::sync::Arc;
 use ::admin::review::Force;
 use forecast::survival::Baseline;
 use plans::Op;
+use status::jobs::turn::Stage;
 use status::model::build;
-use status::turn::Stage;
 
 use super::commands::{self, Case, Command};
 use super::configurations::{self, Configuration};

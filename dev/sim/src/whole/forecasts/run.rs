@@ -8,14 +8,14 @@ use cib::journal::Journal;
 use cib::merge;
 use pacemaker::pacemakerd::core::Input;
 use plans::comparison::Announced;
-use plans::deletion::Deletion;
-use plans::jobs::Step;
-use plans::trial::{Limits, Trial};
-use plans::turns::{self, Answer, Here, Request};
-use plans::{ChangeNumber, Effect, Op, Prediction, takeover};
+use plans::jobs::deletion::Deletion;
+use plans::jobs::trial::{Limits, Trial};
+use plans::jobs::turns::{self, Answer, Here, Request};
+use plans::jobs::{Step, takeover};
+use plans::{ChangeNumber, Effect, Op, Prediction};
 use scheduler::whatif::Placement;
+use status::jobs::turn::{Holder, Process, Progress, Stage, Turn};
 use status::jobs::{Job, has_any};
-use status::turn::{Holder, Process, Progress, Stage, Turn};
 use xml::Element;
 
 use super::commands::{Command, TARGET};
@@ -177,7 +177,7 @@ impl Run {
         };
         let mut cib = merge::merge(&proposal.read, &proposal.wanted, &seen.cib).unwrap();
         assert!(cib::jobs::merge(&proposal.read, &proposal.wanted, &mut cib));
-        let stops = plans::stops::needed(&seen.cib, &cib, seen.now).unwrap();
+        let stops = plans::jobs::stops::needed(&seen.cib, &cib, seen.now).unwrap();
         if matches!(op, Op::Apply { .. } | Op::Service { .. }) {
             let limits =
                 Limits { covers_monitors: matches!(op, Op::Apply { .. }), ..Limits::default() };

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use ::admin::review::Force;
-use plans::failover_test::{FailoverTest, Route, Stage, active_node};
 use plans::jobs::Step;
-use plans::unit_tasks::{Action, Task, UnitTasks};
+use plans::jobs::failover_test::{FailoverTest, Route, Stage, active_node};
+use plans::jobs::unit_tasks::{Action, Task, UnitTasks};
 use plans::{Op, Seen};
 use status::jobs::Job;
 use status::last_test::TestResult;

@@ -6,7 +6,7 @@ use base::Time;
 use member::Error;
 use member::job::{HostStep, JobId, Rank, Record, SecretKind, Step};
 use status::jobs::Job;
-use status::turn::{Holder, Stage, Turn};
+use status::jobs::turn::{Holder, Stage, Turn};
 
 use super::layout::Layout;
 use super::member::Member;

@@ -1,8 +1,7 @@
 //! Measures for how long a service does not answer one node.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
@@ -16,7 +15,7 @@ const INTERVAL: Duration = Duration::from_millis(50);
 const LIMIT_MIN: Duration = Duration::from_millis(300);
 const LIMIT_MAX: Duration = Duration::from_secs(4);
 /// How long the service may stay unreachable after its start. With the next step's first request,
-/// this fits into [`plans::failover_test::REST_MAX_S`].
+/// this fits into [`plans::jobs::failover_test::REST_MAX_S`].
 const GRACE: Duration = Duration::from_secs(5);
 
 pub(super) type Check = BTreeMap<String, String>;

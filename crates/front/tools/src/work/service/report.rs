@@ -1,7 +1,7 @@
 //! The report of `quorate service test`, as text, JSON and HTML.
 
 use base::text::escape_line;
-use plans::failover_test::Finding;
+use plans::jobs::failover_test::Finding;
 use serde::Serialize;
 use status::last_test::TestResult;
 use status::model::Time;

@@ -1,4 +1,4 @@
-//! `quorate service test`: plans the steps, and leads the [job](plans::failover_test) through them.
+//! `quorate service test`: plans the steps, and leads the [job](plans::jobs::failover_test) through them.
 
 use std::fs::File;
 use std::io::Write as _;
@@ -6,9 +6,9 @@ use std::io::Write as _;
 use admin::review::Force;
 use admin::source::CibLocation;
 use cli::Parsed;
-use plans::failover_test::{FailoverTest, Finding, Route, Stage, active_node};
-use plans::jobs::{self, Watch};
-use plans::{Effect, FenceAction, Host, Local, Op, Seen, turns};
+use plans::jobs::failover_test::{FailoverTest, Finding, Route, Stage, active_node};
+use plans::jobs::{self, Watch, turns};
+use plans::{Effect, FenceAction, Host, Local, Op, Seen};
 use status::jobs::Job;
 use status::last_test::TestResult;
 use status::model::{NodeKind, ResourceRole, Time, build};

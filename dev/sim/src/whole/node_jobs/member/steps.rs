@@ -15,7 +15,7 @@ use member::service::{Secrets, Task};
 use pacemaker::controld::core::Input;
 use pacemaker_client::cib::Op;
 use plans::Seen;
-use plans::turns::{self, Hindrance};
+use plans::jobs::turns::{self, Hindrance};
 use status::View;
 use xml::Element;
 

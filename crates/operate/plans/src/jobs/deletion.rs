@@ -1,0 +1,132 @@
+//! The job of a change without a trial that must [stop](crate::jobs::stops) resources first.
+
+#[cfg(test)]
+mod tests;
+
+use admin::review::Force;
+use serde::{Deserialize, Serialize};
+use status::jobs::Job;
+use status::model::Time;
+use xml::Element;
+
+use crate::Seen;
+use crate::error::{Error, ErrorKind, Result};
+use crate::jobs::deferred::{Deferred, Next};
+use crate::jobs::stops::Stops;
+use crate::jobs::{OVERDUE_S, Step, Watch, after};
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Deletion(Deferred);
+
+impl Job for Deletion {
+    const KIND: cib::jobs::Kind = cib::jobs::Kind::Deletion;
+    // The tools of all releases mask a value whose name begins with `passw`.
+    const ATTRIBUTE: &str = "password_state";
+
+    fn stuck_at(&self) -> Option<Time> {
+        Some(after(self.0.stops.deadline, OVERDUE_S))
+    }
+
+    fn summary(&self) -> String {
+        self.0.summary()
+    }
+}
+
+impl Deletion {
+    /// The job that stops these resources, and then changes the CIB of `seen` to `wanted`. Also
+    /// returns the CIB that begins the stops; the caller stores the job in it.
+    pub fn begin(
+        seen: &Seen,
+        (resources, wanted): (Vec<String>, &Element),
+        force: Force,
+        timeout_s: u32,
+    ) -> (Deletion, Element) {
+        let stops = Stops::new(resources, &seen.cib, seen.now, timeout_s);
+        let marked = stops.marked(&seen.cib);
+        (Deletion(Deferred::new(stops, (&seen.cib, wanted), force)), marked)
+    }
+
+    pub fn next(&self, seen: &Seen) -> Step {
+        self.step(seen, self.0.next(seen))
+    }
+
+    /// Lets the resources run again, without the change.
+    pub fn cancel(&self, seen: &Seen) -> Step {
+        self.end(seen, self.0.stops.unmarked(&seen.cib))
+    }
+
+    fn step(&self, seen: &Seen, next: Next) -> Step {
+        match next {
+            Next::Wait(what) => Step::Wait(what),
+            Next::Commit(cib) => self.end(seen, cib),
+            Next::Abandon(_) => self.cancel(seen),
+        }
+    }
+
+    fn end(&self, seen: &Seen, mut cib: Element) -> Step {
+        if self.is_stored(&seen.cib) {
+            Deletion::confine(&seen.cib, &mut cib);
+            Deletion::remove(&mut cib);
+        }
+        Step::Change(Vec::new(), cib)
+    }
+
+    fn is_stored(&self, cib: &Element) -> bool {
+        Deletion::of(cib).is_ok_and(|it| it.as_ref() == Some(self))
+    }
+}
+
+/// A deletion whose stops have begun.
+#[derive(Clone, Debug)]
+pub struct Begun {
+    pub(crate) deletion: Deletion,
+    /// If not, only [`follow`](Self::follow) performs its steps.
+    pub(crate) is_stored: bool,
+}
+
+impl Begun {
+    /// The resources that stop first, for a sentence.
+    pub fn names(&self) -> String {
+        self.deletion.0.stops.names()
+    }
+
+    /// Returns when the change is committed. `waiting` receives the progress.
+    ///
+    /// # Errors
+    /// The change was abandoned, the stops are overdue, or the connection is lost.
+    pub fn follow(&self, watch: &mut Watch, waiting: &mut dyn FnMut(&str)) -> Result<()> {
+        let (deletion, change) = (&self.deletion, &self.deletion.0);
+        let (mut why, mut is_written) = (None, false);
+        while !is_written {
+            if change.stops.is_overdue(&watch.seen) {
+                let detail = format!("The stop of {} has not ended in time.", self.names());
+                return Err(Error::new(ErrorKind::Busy, detail)
+                    .with_help("`quorate status` shows why, and `quorate jobs` what is left."));
+            }
+            if !self.is_stored || deletion.is_stored(&watch.seen.cib) {
+                let next = change.next(&watch.seen);
+                if let Next::Abandon(it) = &next {
+                    why = Some(it.clone());
+                }
+                let commits = matches!(next, Next::Commit(_));
+                match deletion.step(&watch.seen, next) {
+                    Step::Wait(what) => waiting(&what),
+                    Step::Change(_, cib) => is_written = watch.write(&cib)?,
+                }
+                if is_written && commits {
+                    return Ok(());
+                }
+            } else if Deletion::of(&watch.seen.cib).is_ok() {
+                break;
+            } else {
+                // Access control hides the job from a user who may not read all objects.
+                waiting("the cluster to finish the change");
+            }
+            watch.update()?;
+        }
+        match change.is_committed(&watch.seen.cib) {
+            true => Ok(()),
+            false => Err(Error::new(ErrorKind::Conflict, change.failure(why))),
+        }
+    }
+}

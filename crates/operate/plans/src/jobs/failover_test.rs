@@ -1,0 +1,363 @@
+//! The job of `quorate service test`. It holds the [turn](status::jobs::turn).
+//!
+//! Only the command sends the service on, along its [`Route`]. The job judges each arrival, and
+//! brings the service back: at the end, at the first failure, or when the command stays silent.
+
+mod route;
+#[cfg(test)]
+mod tests;
+
+use std::time::Duration;
+
+use admin::moves;
+use forecast::Forecast;
+use serde::{Deserialize, Serialize};
+use status::jobs::Job;
+use status::jobs::turn::{self, Holder, Progress, Turn};
+use status::last_test::{self, LastTest, TestResult};
+use status::model::{self, Resource, ResourceState, Time};
+use xml::Element;
+
+pub use route::{Finding, Route, active_node};
+
+use self::route::{can_take, leaves};
+use crate::error::{Error, ErrorKind, Result};
+use crate::jobs::seen::Count;
+use crate::jobs::{OVERDUE_S, Step, after, turns};
+use crate::{Effect, Seen, pairs, staying};
+
+/// The command must send the service on within this time.
+pub const REST_MAX_S: u32 = 20;
+/// Long enough for the first monitors.
+const SETTLE_S: u32 = 2;
+/// An agent may need a few monitors before it allows a promotion.
+const LOST_S: u32 = 40;
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub enum Stage {
+    /// The service runs, and the command decides what follows.
+    Resting,
+    Moving(String),
+    /// The command fences this node, and the service must run on another.
+    Fencing(String),
+    Rejoining(String),
+    Returning {
+        has_cleared: bool,
+    },
+    /// The command reads the result now.
+    Ended,
+}
+
+/// A resource that moves with the service, as it was before the test.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+struct Involved {
+    count: Count,
+    promotable: usize,
+    /// The node and time of each failure.
+    failures: Vec<(String, Option<Time>)>,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct FailoverTest {
+    pub resource: String,
+    pub origin: String,
+    pub began: Time,
+    pub stage: Stage,
+    since: Time,
+    timeout_s: u32,
+    involved: Vec<Involved>,
+    /// The node that the test's constraint names.
+    preferred: Option<String>,
+    pub failures: Vec<Finding>,
+    /// Stays `None` if the test is interrupted.
+    pub result: Option<TestResult>,
+}
+
+impl Job for FailoverTest {
+    const KIND: cib::jobs::Kind = cib::jobs::Kind::Test;
+
+    fn stuck_at(&self) -> Option<Time> {
+        Some(after(self.since, self.limit_s()))
+    }
+
+    fn summary(&self) -> String {
+        let id = &self.resource;
+        match &self.stage {
+            Stage::Resting => format!("The test of {id} waits for its command."),
+            Stage::Moving(node) => format!("The test moves {id} to {node}."),
+            Stage::Fencing(node) => format!("The test of {id} fences {node}."),
+            Stage::Rejoining(node) => format!("The test of {id} waits for {node} to join."),
+            Stage::Returning { .. } => format!("The test returns {id} to {}.", self.origin),
+            Stage::Ended => format!("The test of {id} has ended."),
+        }
+    }
+}
+
+fn own_turn(cib: &Element) -> Option<Turn> {
+    Turn::of(cib).ok()?.filter(|it| it.holder == Holder::Test)
+}
+
+impl FailoverTest {
+    /// The CIB in which the test has the turn.
+    ///
+    /// # Errors
+    /// The route is no longer valid.
+    pub fn begin(seen: &Seen, route: &Route, owner: &str, timeout_s: u32) -> Result<Element> {
+        if Route::of(seen, &route.resource)? != *route {
+            let detail = "The cluster has changed since the plan was made. Nothing was moved.";
+            return Err(Error::new(ErrorKind::Outdated, detail));
+        }
+        let mut test = FailoverTest {
+            resource: route.resource.clone(),
+            origin: route.origin.clone(),
+            began: seen.now,
+            stage: Stage::Resting,
+            since: seen.now,
+            timeout_s,
+            involved: Vec::new(),
+            preferred: None,
+            failures: Vec::new(),
+            result: None,
+        };
+        leaves(seen, &route.resource).into_iter().for_each(|it| test.involve(seen, it));
+        let turn = Turn {
+            node: route.origin.clone(),
+            since: seen.now,
+            timeout_s: test.limit_s(),
+            keeps_standby: true,
+            holder: Holder::Test,
+            progress: Progress::Untouched,
+            ..Turn::default()
+        };
+        let mut cib = seen.cib.clone();
+        turn.at(turn::Stage::Working, seen.now).store_as(&mut cib, owner, seen.now);
+        test.store_as(&mut cib, owner, seen.now);
+        Ok(cib)
+    }
+
+    fn limit_s(&self) -> u32 {
+        self.timeout_s.saturating_add(OVERDUE_S)
+    }
+
+    fn involve(&mut self, seen: &Seen, it: &Resource) {
+        if !it.fence_device && self.involved.iter().all(|known| known.count.resource != it.id) {
+            self.involved.push(Involved {
+                count: Count::of(it),
+                promotable: turns::replicas(seen, it).promotable,
+                failures: it.failures.iter().map(|it| (it.node.clone(), it.at)).collect(),
+            });
+        }
+    }
+
+    /// For the command, while the test rests.
+    pub fn move_to(&self, seen: &Seen, node: &str) -> Step {
+        if !can_take(seen, &self.resource, node) {
+            return self.fail(seen, Finding::new(node, "It can no longer take the service."));
+        }
+        let (mut next, mut moved) = (self.clone(), seen.cib.clone());
+        self.prefer(seen, &mut moved, Some(node));
+        let Forecast { changes, given_up, .. } = staying::reaction(&moved, seen.now);
+        let others = changes.iter().filter_map(|it| seen.model.resource(&it.resource));
+        others.for_each(|it| next.involve(seen, it));
+        // An expendable resource may give way to the service.
+        let own = leaves(seen, &self.resource);
+        next.involved.retain(|Involved { count: Count { resource, .. }, .. }| {
+            given_up.iter().all(|it| it != resource) || own.iter().any(|it| it.id == *resource)
+        });
+        next.enter(seen, Stage::Moving(node.into()), Some(node))
+    }
+
+    /// For the command, which then fences the active node.
+    pub fn before_fencing(&self, seen: &Seen, node: &str) -> Step {
+        // The preference stays, or the service could leave before the fencing.
+        self.clone().enter(seen, Stage::Fencing(node.into()), Some(node))
+    }
+
+    pub fn fail(&self, seen: &Seen, failure: Finding) -> Step {
+        let mut next = self.clone();
+        next.failures.push(failure);
+        next.finish(seen, Some(TestResult::Failed))
+    }
+
+    /// Returns the service. Without a result, this cancels the test.
+    pub fn finish(&self, seen: &Seen, result: Option<TestResult>) -> Step {
+        let next = FailoverTest { result: self.result.or(result), ..self.clone() };
+        next.enter(seen, Stage::Returning { has_cleared: false }, self.way_back(seen))
+    }
+
+    /// A preference would even promote a replica that its agent rejects.
+    fn way_back(&self, seen: &Seen) -> Option<&str> {
+        can_take(seen, &self.resource, &self.origin).then_some(&*self.origin)
+    }
+
+    /// The next step. Any node may perform it.
+    pub fn next(&self, seen: &Seen) -> Step {
+        if !seen.can_decide() {
+            return Step::Wait(seen.activity());
+        }
+        let is_late = self.has_lasted(seen, self.timeout_s);
+        let is_lost = is_late || self.is_idle_for(seen, LOST_S);
+        let (id, active) = (&self.resource, active_node(seen, &self.resource));
+        let rest = || self.clone().enter(seen, Stage::Resting, self.preferred.as_deref());
+        match (&self.stage, self.new_failures(seen).next()) {
+            (Stage::Ended, _) => Step::edit(seen, |cib| self.end(seen, cib)),
+            _ if self.is_overruled(seen) => self.clone().enter(seen, Stage::Ended, None),
+            (Stage::Returning { has_cleared }, _) => self.returning(seen, *has_cleared),
+            (_, Some(failure)) => self.fail(seen, Finding::of(failure)),
+            _ if own_turn(&seen.cib).is_none() => self.finish(seen, None),
+            (Stage::Resting, _) if self.has_lasted(seen, REST_MAX_S) => self.finish(seen, None),
+            (Stage::Resting, _) => Step::Wait("the command".into()),
+            (Stage::Moving(node), _) if !turns::is_online(seen, node) => {
+                self.fail(seen, Finding::new(node, "It has left the cluster."))
+            }
+            (Stage::Fencing(node), _)
+                if active.is_some_and(|it| it != node) && !self.is_down(seen) =>
+            {
+                self.clone().enter(seen, Stage::Rejoining(node.clone()), None)
+            }
+            (Stage::Fencing(node), _) if is_late || is_lost && active.is_none() => {
+                self.fail(seen, Finding::new(node, format!("No other node has taken {id} over.")))
+            }
+            (Stage::Fencing(_), _) => Step::Wait(format!("{id} to run on another node")),
+            (Stage::Rejoining(node), _) if !turns::is_online(seen, node) => match is_late {
+                true => self
+                    .fail(seen, Finding::new(node, "It has not joined again after its fencing.")),
+                false => Step::Wait(format!("{node} to join the cluster again")),
+            },
+            (Stage::Moving(node) | Stage::Rejoining(node), _) => {
+                let is_away = matches!(self.stage, Stage::Moving(_)) && active != Some(node);
+                match is_away.then(|| format!("{id} to run on {node}")).or_else(|| self.lack(seen))
+                {
+                    Some(what) if is_lost => self.fail(
+                        seen,
+                        Finding::new(node, format!("The test has timed out waiting for {what}.")),
+                    ),
+                    Some(what) => Step::Wait(what),
+                    None if is_late || self.is_idle_for(seen, SETTLE_S) => rest(),
+                    None => Step::Wait(format!("{id} to keep running")),
+                }
+            }
+        }
+    }
+
+    fn returning(&self, seen: &Seen, has_cleared: bool) -> Step {
+        let (origin, is_late) = (&*self.origin, self.has_lasted(seen, self.timeout_s));
+        let is_back = active_node(seen, &self.resource) == Some(origin) && !self.is_down(seen);
+        let is_settled = self.is_idle_for(seen, SETTLE_S);
+        let cleanup = |it: &model::Failure| Effect::Cleanup {
+            resource: Some(it.resource.clone()),
+            node: Some(it.node.clone()),
+        };
+        let cleanups = Vec::from_iter(self.new_failures(seen).map(cleanup));
+        // An agent's "not configured" on one node keeps a resource off all nodes.
+        if !has_cleared && !cleanups.is_empty() && (is_settled || is_late) && self.is_down(seen) {
+            let is_promotable = seen.model.resource(&self.resource).is_some_and(|it| it.promotable);
+            let to = if is_promotable { self.way_back(seen) } else { Some(origin) };
+            let cib = self.clone().stored(seen, Stage::Returning { has_cleared: true }, to);
+            return Step::Change(cleanups, cib);
+        }
+        if self.preferred.is_none() && self.way_back(seen).is_some() {
+            return self.clone().enter(seen, self.stage.clone(), Some(origin));
+        }
+        let is_hopeless =
+            self.is_idle_for(seen, LOST_S) || is_settled && !turns::is_online(seen, origin);
+        if !(is_back && is_settled || is_hopeless || is_late) {
+            return Step::Wait(format!("{} to run on {origin} again", self.resource));
+        }
+        let mut next = self.clone();
+        if !is_back {
+            next.failures.push(Finding::new(origin, "The service has not returned to it."));
+            next.result = Some(TestResult::Failed);
+        }
+        next.enter(seen, Stage::Ended, None)
+    }
+
+    fn end(&self, seen: &Seen, cib: &mut Element) {
+        let mut tops = cib.child_or_new("configuration").child_or_new("resources").children_mut();
+        if let Some((resource, result)) =
+            tops.find(|it| it.id() == Some(&self.resource)).zip(self.result)
+        {
+            let value = LastTest { at: self.began, result }.value();
+            pairs::put(resource, pairs::META, last_test::ATTRIBUTE, Some(&value));
+        }
+        drop(tops);
+        FailoverTest::confine(&seen.cib, cib);
+        FailoverTest::remove(cib);
+        if own_turn(cib).is_some() {
+            Turn::remove(cib);
+        }
+    }
+
+    /// Whether an administrator has stopped, unmanaged or moved the service.
+    fn is_overruled(&self, seen: &Seen) -> bool {
+        seen.enabled(&self.resource).is_none()
+            || !seen.is_managed(&self.resource)
+            || !self.owns_constraint(&seen.cib)
+    }
+
+    fn owns_constraint(&self, cib: &Element) -> bool {
+        moves::preference_of(cib, &self.resource).map(|it| it.get("node"))
+            == self.preferred.as_deref().map(Some)
+    }
+
+    fn each<'a>(&'a self, seen: &'a Seen) -> impl Iterator<Item = (&'a Involved, &'a Resource)> {
+        self.involved.iter().filter_map(|it| Some((it, seen.enabled(&it.count.resource)?)))
+    }
+
+    fn new_failures<'a>(&'a self, seen: &'a Seen) -> impl Iterator<Item = &'a model::Failure> {
+        self.each(seen).flat_map(|(was, now)| {
+            now.failures.iter().filter(|it| !was.failures.contains(&(it.node.clone(), it.at)))
+        })
+    }
+
+    fn is_down(&self, seen: &Seen) -> bool {
+        self.each(seen).any(|(was, now)| Count::of(now).is_down_compared_with(&was.count))
+    }
+
+    /// What is not yet as it was before the test, to follow "Waiting for".
+    fn lack(&self, seen: &Seen) -> Option<String> {
+        let lacks = |(was, now): &(&Involved, &Resource)| {
+            Count::of(now).running < was.count.running
+                || Count::of(now).promoted < was.count.promoted
+                || turns::replicas(seen, now).promotable < was.promotable
+                || now.state == ResourceState::Starting
+        };
+        let (_, it) = self.each(seen).find(lacks)?;
+        Some(format!(
+            "{} to {}",
+            it.id,
+            if it.promotable { "have all of its replicas" } else { "run" }
+        ))
+    }
+
+    fn has_lasted(&self, seen: &Seen, seconds: u32) -> bool {
+        seen.has_lasted(self.since, seconds)
+    }
+
+    fn is_idle_for(&self, seen: &Seen, seconds: u32) -> bool {
+        self.has_lasted(seen, seconds) && seen.is_idle_for(Duration::from_secs(seconds.into()))
+    }
+
+    fn prefer(&self, seen: &Seen, cib: &mut Element, node: Option<&str>) {
+        if self.owns_constraint(cib) && self.preferred.as_deref() != node {
+            let is_promotable = seen.model.resource(&self.resource).is_some_and(|it| it.promotable);
+            moves::set_preference(cib, &self.resource, node, is_promotable);
+        }
+    }
+
+    fn stored(self, seen: &Seen, stage: Stage, node: Option<&str>) -> Element {
+        let mut cib = seen.cib.clone();
+        self.prefer(seen, &mut cib, node);
+        FailoverTest::confine(&seen.cib, &mut cib);
+        if let Some(turn) = own_turn(&cib) {
+            turn.at(turn::Stage::Working, seen.now).store(&mut cib);
+        }
+        FailoverTest { stage, since: seen.now, preferred: node.map(Into::into), ..self }
+            .store(&mut cib);
+        cib
+    }
+
+    fn enter(self, seen: &Seen, stage: Stage, node: Option<&str>) -> Step {
+        Step::Change(Vec::new(), self.stored(seen, stage, node))
+    }
+}

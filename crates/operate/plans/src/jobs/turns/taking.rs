@@ -1,0 +1,134 @@
+//! Begins the turn of `quorate drain` or `quorate maintain`.
+
+use std::time::Duration;
+
+use status::jobs::Job;
+use status::jobs::turn::{Expected, Holder, Progress, Stage, Turn};
+use status::model::{Resource, ResourceRole};
+use xml::Element;
+
+use super::{need, standby};
+use crate::Seen;
+use crate::error::{Error, ErrorKind, Result};
+use crate::jobs::seen::Count;
+
+pub const DEFAULT_TIMEOUT_S: u32 = 1800;
+
+#[derive(Clone, Debug)]
+pub struct Request {
+    pub node: String,
+    pub holder: Holder,
+    /// The user and the node that ask.
+    pub owner: String,
+    pub timeout_s: u32,
+    pub is_forced: bool,
+}
+
+#[derive(Debug, PartialEq)]
+pub enum Answer {
+    /// The text follows "Waiting for".
+    Wait(String),
+    /// The CIB in which the request has the turn.
+    Take(Element),
+}
+
+impl Request {
+    /// Work that has failed or was interrupted may be repeated, and so may a drain. Nothing else changes its holder.
+    fn may_continue(&self, turn: &Turn, seen: &Seen) -> bool {
+        turn.node == self.node
+            && match turn.stage {
+                Stage::Failed { .. } => true,
+                Stage::Drained => self.holder == Holder::Hand,
+                // The reply to the write may have been lost.
+                Stage::Draining | Stage::Working => self.holder == turn.holder,
+                Stage::Returning => {
+                    self.holder == Holder::Hand
+                        || turn.progress == Progress::Untouched && turn.holder != Holder::Hand
+                        || seen.is_stuck(turn)
+                }
+                Stage::Rebooting { .. } => seen.is_stuck(turn),
+            }
+    }
+}
+
+/// Decides whether the request gets the turn now.
+///
+/// # Errors
+/// The current turn is stuck or unreadable.
+pub fn ask(seen: &Seen, request: &Request) -> Result<Answer> {
+    let node = &request.node;
+    if let Some(turn) = Turn::of(&seen.cib)?.filter(|it| !request.may_continue(it, seen)) {
+        let (other, activity) = (&turn.node, turn.activity());
+        if seen.is_stuck(&turn) {
+            let detail = format!(
+                "{node} does not start, because the work on {other} has failed or takes too long: \
+                 {activity}. `quorate status` shows what to do"
+            );
+            return Err(Error::new(ErrorKind::Refused, detail));
+        }
+        return Ok(Answer::Wait(format!("the turn, which {other} has: {activity}")));
+    }
+    match (!request.is_forced).then(|| need::obstacle(seen, node)).flatten() {
+        Some(why) => {
+            Ok(Answer::Wait(format!("the cluster to be able to do without {node}. {why}")))
+        }
+        None => take(seen, request).map(Answer::Take),
+    }
+}
+
+/// For how long the turn must be free before the node takes it. Among nodes that wait together,
+/// those without services go first and one with a promoted instance last, so that services move as
+/// rarely as possible.
+pub fn delay(seen: &Seen, node: &str) -> Duration {
+    let delay = |service: &Resource| match service.instances.iter().find(|it| it.node == node) {
+        Some(instance) if instance.role == ResourceRole::Promoted => 10,
+        Some(_) if service.instances.len() == 1 && !service.fence_device => 3,
+        _ => 0,
+    };
+    Duration::from_secs(seen.services().map(delay).max().unwrap_or(0))
+}
+
+/// The CIB in which the node has the turn and is in standby, whether or not the cluster needs it.
+pub fn take(seen: &Seen, request: &Request) -> Result<Element> {
+    let (node, is_by_hand) = (&request.node, request.holder == Holder::Hand);
+    let earlier = match Turn::of(&seen.cib)? {
+        Some(turn) if request.may_continue(&turn, seen) => turn,
+        Some(turn) => {
+            let error = Error::new(ErrorKind::Refused, turn.summary());
+            return Err(error.with_help("Only one node at a time can be drained."));
+        }
+        None => Turn {
+            node: node.clone(),
+            since: seen.now,
+            stage: Stage::Draining,
+            keeps_standby: !is_by_hand,
+            replicas: need::replicas_on(seen, node),
+            progress: Progress::Untouched,
+            ..Turn::default()
+        },
+    };
+    let is_in_standby = standby::is_on(seen, node);
+    // An administrator may already be at work, so a second drain must never end the standby.
+    if earlier.stage == Stage::Drained && is_in_standby {
+        return Ok(seen.cib.clone());
+    }
+    let placement = standby::placement_without(seen, node)?;
+    let needed = seen.services().filter(|it| !it.is_expendable);
+    let planned = needed.map(|it| Count::planned(&it.id, &placement));
+    let expect = |it: Count| Expected { resource: it.resource, is_promoted: it.promoted > 0 };
+    let turn = Turn {
+        keeps_standby: earlier.keeps_standby && is_in_standby,
+        holder: request.holder.clone(),
+        timeout_s: request.timeout_s,
+        votes: seen.votes_of(node).unwrap_or(1),
+        is_forced: request.is_forced,
+        expected: planned.filter(|it| it.running > 0).map(expect).collect(),
+        ..earlier.at(Stage::Draining, seen.now)
+    };
+    let mut cib = seen.cib.clone();
+    if !turn.keeps_standby {
+        standby::begin(&mut cib, node, seen.now)?;
+    }
+    turn.store_as(&mut cib, &request.owner, turn.since);
+    Ok(cib)
+}

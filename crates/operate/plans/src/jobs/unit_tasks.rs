@@ -1,0 +1,211 @@
+//! The job that runs `systemctl` on the nodes: after the trial of a new service, or for a reload.
+//!
+//! Each node performs its own tasks as root, and records their results in the job.
+
+use std::time::Duration;
+
+use admin::source::CibLocation;
+use agents::systemd::unit_name;
+use programs::Program;
+use serde::{Deserialize, Serialize};
+use status::jobs::Job;
+use status::model::Time;
+use xml::Element;
+
+use crate::Seen;
+use crate::error::Result;
+use crate::jobs::trial::Trial;
+use crate::jobs::{OVERDUE_S, Step, Watch, after};
+
+/// Above systemd's default limit for a start.
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(100);
+const TIMEOUT_S: u32 = 300;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Action {
+    /// If the cluster has kept the unit: it must not start at boot.
+    Disable,
+    /// If the cluster has not kept the unit: it runs again, as it did before.
+    Restore,
+    Reload,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Task {
+    pub node: String,
+    pub unit: String,
+    pub action: Action,
+    pub result: Option<std::result::Result<(), String>>,
+}
+
+impl Task {
+    pub fn new(node: &str, unit: &str, action: Action) -> Task {
+        Task { node: node.into(), unit: unit.into(), action, result: None }
+    }
+
+    fn is_like(&self, other: &Task) -> bool {
+        (&self.node, &self.unit, self.action) == (&other.node, &other.unit, other.action)
+    }
+
+    fn is_needed(&self, cib: &Element) -> bool {
+        let mut all =
+            cib.at(&["configuration", "resources"]).into_iter().flat_map(cib::document::primitives);
+        let has_unit = |it: &Element| {
+            !it.has("provider") && it.get("type").map(unit_name) == Some(unit_name(&self.unit))
+        };
+        all.any(has_unit) != (self.action == Action::Restore)
+    }
+
+    fn verb(&self) -> &'static str {
+        match self.action {
+            Action::Disable => "disable",
+            Action::Restore => "start",
+            Action::Reload => "reload",
+        }
+    }
+
+    /// A sentence, unless the task has succeeded.
+    pub fn failure(&self) -> Option<String> {
+        let (command, node) = (format!("systemctl {} {}", self.verb(), self.unit), &self.node);
+        let unit = &self.unit;
+        match &self.result {
+            Some(Ok(())) => None,
+            // `systemctl disable` can remove the unit, so the text does not advise it.
+            result if self.action == Action::Disable => {
+                let why = result.clone().and_then(|it| it.err());
+                Some(format!(
+                    "{unit} may still start at boot on {node}: {}. Run `quorate doctor`.",
+                    why.as_deref().unwrap_or("the node has not answered")
+                ))
+            }
+            Some(Err(why)) => Some(format!("`{command}` has failed on {node}: {why}.")),
+            None => Some(format!("{node} has not confirmed `{command}`. Check it there.")),
+        }
+    }
+
+    fn run(&self, cib: &Element) -> std::result::Result<(), String> {
+        let program = Program::new("systemctl").args([self.verb(), "--", &unit_name(&self.unit)]);
+        let short = |text: String| text.trim_end_matches(['.', '\n']).chars().take(300).collect();
+        if self.action == Action::Disable {
+            let all = cib.at(&["configuration", "resources"]).into_iter();
+            let units = all.flat_map(cib::document::primitives).filter(|it| !it.has("provider"));
+            let managed = Vec::from_iter(units.filter_map(|it| it.get("type")).map(unit_name));
+            return agents::boot::disable(&unit_name(&self.unit), &managed).map_err(short);
+        }
+        program.text(COMMAND_TIMEOUT).map(drop).map_err(|it| short(it.cause.to_string()))
+    }
+}
+
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct UnitTasks {
+    tasks: Vec<Task>,
+    /// `None` until the trial has ended.
+    deadline: Option<Time>,
+}
+
+impl Job for UnitTasks {
+    const KIND: cib::jobs::Kind = cib::jobs::Kind::Units;
+
+    fn stuck_at(&self) -> Option<Time> {
+        self.deadline.map(|it| after(it, OVERDUE_S))
+    }
+
+    fn summary(&self) -> String {
+        match (self.deadline, self.open().next()) {
+            (None, _) => "The nodes wait for the end of the trial.".into(),
+            (_, Some(it)) if it.action == Action::Disable => {
+                format!("{} disables {} at boot.", it.node, it.unit)
+            }
+            (_, Some(it)) => format!("{} runs systemctl {} {}.", it.node, it.verb(), it.unit),
+            _ => "The nodes have run systemctl.".into(),
+        }
+    }
+}
+
+impl UnitTasks {
+    pub fn add(cib: &mut Element, tasks: &[Task], owner: &str, now: Time) -> Result<()> {
+        if !tasks.is_empty() {
+            let mut all = UnitTasks::of(cib)?.unwrap_or_default().tasks;
+            all.retain(|old| !tasks.iter().any(|it| it.is_like(old)));
+            all.extend_from_slice(tasks);
+            UnitTasks { tasks: all, deadline: None }.store_as(cib, owner, now);
+        }
+        Ok(())
+    }
+
+    fn open(&self) -> impl Iterator<Item = &Task> {
+        self.tasks.iter().filter(|it| it.result.is_none())
+    }
+
+    pub fn next(&self, seen: &Seen) -> Step {
+        match (self.deadline, self.open().next()) {
+            _ if !seen.can_decide() => Step::Wait(seen.activity()),
+            (None, _) if Trial::of(&seen.cib) != Ok(None) => {
+                Step::Wait("the end of the trial".into())
+            }
+            (None, _) => {
+                let tasks =
+                    self.tasks.iter().filter(|it| it.is_needed(&seen.cib)).cloned().collect();
+                let job = UnitTasks { tasks, deadline: Some(after(seen.now, TIMEOUT_S)) };
+                Step::edit(seen, |cib| job.store(cib))
+            }
+            (Some(deadline), Some(it)) if !seen.has_passed(deadline, TIMEOUT_S) => {
+                Step::Wait(format!("the nodes to {} {}", it.verb(), it.unit))
+            }
+            _ => Step::edit(seen, UnitTasks::remove),
+        }
+    }
+
+    /// What the node must do now. A user who may write resources can run any program as root anyway.
+    pub fn due(cib: &Element, node: &str) -> Option<Task> {
+        let job = UnitTasks::of(cib).ok()?.filter(|it| it.deadline.is_some())?;
+        let task = job.open().find(|it| it.node == node && it.is_needed(cib));
+        task.filter(|_| UnitTasks::may_write(cib, "resources")).cloned()
+    }
+
+    /// The CIB that records the task's result.
+    pub fn report(cib: &Element, task: &Task) -> Element {
+        let mut cib = cib.clone();
+        if let Ok(Some(mut job)) = UnitTasks::of(&cib) {
+            job.tasks.iter_mut().filter(|it| it.is_like(task)).for_each(|it| it.clone_from(task));
+            job.store(&mut cib);
+        }
+        cib
+    }
+}
+
+/// Performs the tasks of this node.
+pub fn perform(node: &str) -> Result<()> {
+    let mut watch = Watch::open(&CibLocation::local())?;
+    // A node that has just booted may have an outdated job.
+    while let Some(mut task) =
+        UnitTasks::due(&watch.seen.cib, node).filter(|_| watch.seen.can_decide())
+    {
+        task.result = Some(task.run(&watch.seen.cib));
+        while !watch.write(&UnitTasks::report(&watch.seen.cib, &task))? {}
+    }
+    Ok(())
+}
+
+/// Carries out the job. Returns those of `tasks` that were needed, with their results.
+pub fn follow(
+    watch: &mut Watch,
+    tasks: &[Task],
+    waiting: &mut dyn FnMut(&str),
+) -> Result<Vec<Task>> {
+    let (mut tasks, mut has_asked) = (tasks.to_vec(), false);
+    while let Some(job) = UnitTasks::of(&watch.seen.cib)?.filter(|_| !tasks.is_empty()) {
+        for task in &mut tasks {
+            task.result =
+                job.tasks.iter().find(|it| it.is_like(task)).and_then(|it| it.result.clone());
+        }
+        if job.deadline.is_some() && !std::mem::replace(&mut has_asked, true) {
+            admin::readiness::hurry(&watch.seen.cib);
+        }
+        watch.perform(job.next(&watch.seen), waiting)?;
+        watch.update()?;
+    }
+    tasks.retain(|it| it.is_needed(&watch.seen.cib));
+    Ok(tasks)
+}
