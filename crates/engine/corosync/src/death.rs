@@ -19,7 +19,7 @@ const LOCK_SERVICE: &[u8] = b"ais";
 
 /// Why a node neither sends nor accepts reports.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
-pub enum Hindrance {
+pub enum ReportsDisabled {
     #[error("totem.report_engine_death is off")]
     Setting,
     #[error("a watchdog needs that time to reset this host")]
@@ -34,18 +34,18 @@ pub enum Hindrance {
 #[derive(Debug)]
 pub struct Reports {
     runs: Runs,
-    hindrance: Option<Hindrance>,
+    why_disabled: Option<ReportsDisabled>,
     /// Stays set, because the watchdog of a killed sbd still expires.
     has_watchdog: bool,
 }
 
 impl Reports {
     pub fn new(runs: Runs, has_watchdog: bool) -> Reports {
-        Reports { runs, hindrance: None, has_watchdog }
+        Reports { runs, why_disabled: None, has_watchdog }
     }
 
-    pub fn hindrance(&self) -> Option<Hindrance> {
-        self.hindrance
+    pub fn why_disabled(&self) -> Option<ReportsDisabled> {
+        self.why_disabled
     }
 
     /// The datagram to send after this run has ended, and never before.
@@ -55,7 +55,7 @@ impl Reports {
 
     /// The members that get the report if the engine dies now.
     pub fn recipients(&self) -> impl Iterator<Item = NodeId> + '_ {
-        self.runs.recipients().filter(|_| self.hindrance.is_none())
+        self.runs.recipients().filter(|_| self.why_disabled.is_none())
     }
 
     /// Call this with each output of the ring.
@@ -65,7 +65,7 @@ impl Reports {
 
     /// Returns the dead node if a report counts. See [`Runs::handle_packet`].
     pub fn handle_packet(&mut self, now: Time, ring: &mut Srp, datagram: &[u8]) -> Option<NodeId> {
-        match self.hindrance {
+        match self.why_disabled {
             Some(_) => None,
             None => self.runs.handle_packet(now, ring, datagram),
         }
@@ -75,24 +75,24 @@ impl Reports {
     /// [recipients](Self::recipients), and drain the outputs of `ring`.
     pub fn check(&mut self, now: Time, engine: &Engine, ring: &mut Srp, has_watchdog: bool) {
         self.has_watchdog |= has_watchdog;
-        self.hindrance = self.find_hindrance(engine, ring.me());
-        if self.hindrance != Some(Hindrance::Setting) {
+        self.why_disabled = self.reason_to_disable(engine, ring.me());
+        if self.why_disabled != Some(ReportsDisabled::Setting) {
             self.runs.announce(now, ring);
         }
     }
 
-    fn find_hindrance(&self, engine: &Engine, me: NodeId) -> Option<Hindrance> {
+    fn reason_to_disable(&self, engine: &Engine, me: NodeId) -> Option<ReportsDisabled> {
         let map = engine.map();
         if map.get_text("totem.report_engine_death").as_deref() == Some("no") {
-            Some(Hindrance::Setting)
+            Some(ReportsDisabled::Setting)
         } else if self.has_watchdog {
-            Some(Hindrance::Watchdog)
+            Some(ReportsDisabled::Watchdog)
         } else if engine.has_process(me, LOCK_SERVICE)
             && map.get(LOCKS_FENCED_KEY) != Some(&Value::U32(1))
         {
-            Some(Hindrance::Locks)
+            Some(ReportsDisabled::Locks)
         } else {
-            witness_outlasts_sync(map).then_some(Hindrance::Witness)
+            witness_outlasts_sync(map).then_some(ReportsDisabled::Witness)
         }
     }
 }

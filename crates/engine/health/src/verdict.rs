@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 /// The key in cmap that holds the verdicts as a JSON list. It exists only while there are any.
 pub const KEY: &str = "runtime.quorate.sick";
 
-/// `N` identifies a node: its id, or its name.
+/// The finding that a node or a link is sick. `N` identifies a node: its id, or its name.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Verdict<N = u32> {
     pub place: Place<N>,

@@ -15,8 +15,8 @@ use crate::partition::{Nodes, Report};
 use crate::wire::{
     self, Algorithm, Denial, Fault, Kind, ListKind, MESSAGE_MAX, Message, TieBreaker, Tls, Vote,
 };
-pub use decision::Hindrance;
 use decision::Record;
+pub use decision::VoteBlocker;
 
 /// A connection must complete its `Init` within this time.
 const GREETING_TIME: Duration = Duration::from_secs(10);
@@ -145,8 +145,8 @@ impl Server {
     }
 
     /// Why no new ring of this cluster would get the vote now.
-    pub fn hindrance(&self, now: Time, cluster: &ClusterId) -> Option<Hindrance> {
-        let disk = self.disk_failure.clone().map(|error| Hindrance::Disk(Some(error)));
+    pub fn hindrance(&self, now: Time, cluster: &ClusterId) -> Option<VoteBlocker> {
+        let disk = self.disk_failure.clone().map(|error| VoteBlocker::Disk(Some(error)));
         disk.or_else(|| self.records.get(cluster)?.hindrance(now))
     }
 

@@ -32,7 +32,7 @@ pub fn main(location: &CibLocation, args: &[String]) -> i32 {
 }
 
 /// The result of evaluating a rule, or the reason why it cannot be evaluated.
-enum Verdict {
+enum RuleResult {
     Is(ResultCode),
     Unknown(ResultCode, &'static str),
 }
@@ -78,7 +78,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
     for id in parsed.values("rule") {
         let verdict = check(&document, id, at, now, zone);
         let rc = match verdict {
-            Verdict::Is(rc) => {
+            RuleResult::Is(rc) => {
                 out.line(&match rc {
                     ResultCode::AFTER_RANGE => format!("Rule {id} is expired"),
                     ResultCode::BEFORE_RANGE => format!("Rule {id} has not yet taken effect"),
@@ -88,7 +88,7 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
                 });
                 rc
             }
-            Verdict::Unknown(rc, why) => {
+            RuleResult::Unknown(rc, why) => {
                 out.err(&format!("Could not determine whether rule {id} is in effect: {why}"));
                 rc
             }
@@ -107,45 +107,48 @@ fn work(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Result<CrmExi
 
 /// Evaluates a rule at the time `at`. `now` and `zone` (seconds east of UTC) complete dates that
 /// are given only in part.
-fn check(document: &Element, id: &str, at: DateTime, now: i64, zone: i32) -> Verdict {
+fn check(document: &Element, id: &str, at: DateTime, now: i64, zone: i32) -> RuleResult {
     let mut rules = document
         .descendants()
         .filter(|element| element.name() == "rule" && element.id() == Some(id));
     let Some(rule) = rules.next() else {
-        return Verdict::Unknown(ResultCode::ENXIO, "Rule not found");
+        return RuleResult::Unknown(ResultCode::ENXIO, "Rule not found");
     };
     if rules.next().is_some() {
-        return Verdict::Unknown(ResultCode::ENXIO, "More than one rule with given ID found");
+        return RuleResult::Unknown(ResultCode::ENXIO, "More than one rule with given ID found");
     }
     let mut dates = rule.descendants().filter(|element| element.name() == "date_expression");
     let Some(expression) = dates.next() else {
-        return Verdict::Unknown(ResultCode::EOPNOTSUPP, "Rule does not have a date expression");
+        return RuleResult::Unknown(ResultCode::EOPNOTSUPP, "Rule does not have a date expression");
     };
     if dates.next().is_some() {
-        return Verdict::Unknown(ResultCode::EOPNOTSUPP, "Rule has more than one date expression");
+        return RuleResult::Unknown(
+            ResultCode::EOPNOTSUPP,
+            "Rule has more than one date expression",
+        );
     }
     let date = |name: &str| expression.get(name).and_then(|text| DateTime::parse(text, now, zone));
     let (start, end) = (date("start"), date("end"));
     match expression.get("operation").unwrap_or("in_range") {
         "date_spec" => match expression.child("date_spec") {
             Some(spec) if spec.has("years") => years(spec, at),
-            _ => Verdict::Unknown(
+            _ => RuleResult::Unknown(
                 ResultCode::EOPNOTSUPP,
                 "Rule must either not use date_spec, or use date_spec with years=",
             ),
         },
         "gt" => match start {
-            Some(start) if at.epoch > start.epoch => Verdict::Is(ResultCode::WITHIN_RANGE),
-            Some(_) => Verdict::Is(ResultCode::BEFORE_RANGE),
-            None => Verdict::Unknown(
+            Some(start) if at.epoch > start.epoch => RuleResult::Is(ResultCode::WITHIN_RANGE),
+            Some(_) => RuleResult::Is(ResultCode::BEFORE_RANGE),
+            None => RuleResult::Unknown(
                 ResultCode::UNPACK_ERROR,
                 "Rule has a missing or invalid start date (expected ISO 8601)",
             ),
         },
         "lt" => match end {
-            Some(end) if at.epoch < end.epoch => Verdict::Is(ResultCode::WITHIN_RANGE),
-            Some(_) => Verdict::Is(ResultCode::AFTER_RANGE),
-            None => Verdict::Unknown(
+            Some(end) if at.epoch < end.epoch => RuleResult::Is(ResultCode::WITHIN_RANGE),
+            Some(_) => RuleResult::Is(ResultCode::AFTER_RANGE),
+            None => RuleResult::Unknown(
                 ResultCode::UNPACK_ERROR,
                 "Rule has a missing or invalid end date (expected ISO 8601)",
             ),
@@ -153,11 +156,11 @@ fn check(document: &Element, id: &str, at: DateTime, now: i64, zone: i32) -> Ver
         _ => {
             let end = end.or_else(|| end_after_duration(expression, start?));
             if start.is_some_and(|start| at.epoch < start.epoch) {
-                Verdict::Is(ResultCode::BEFORE_RANGE)
+                RuleResult::Is(ResultCode::BEFORE_RANGE)
             } else if end.is_some_and(|end| at.epoch > end.epoch) {
-                Verdict::Is(ResultCode::AFTER_RANGE)
+                RuleResult::Is(ResultCode::AFTER_RANGE)
             } else {
-                Verdict::Is(ResultCode::WITHIN_RANGE)
+                RuleResult::Is(ResultCode::WITHIN_RANGE)
             }
         }
     }
@@ -181,7 +184,7 @@ fn end_after_duration(expression: &Element, start: DateTime) -> Option<DateTime>
 
 /// Compares a date with the years of a `date_spec`. Within those years, the other fields must match
 /// too.
-fn years(spec: &Element, at: DateTime) -> Verdict {
+fn years(spec: &Element, at: DateTime) -> RuleResult {
     let fields = at.fields();
     let range = |text: &str| -> Option<(i64, i64)> {
         match text.split_once('-') {
@@ -193,16 +196,16 @@ fn years(spec: &Element, at: DateTime) -> Verdict {
     let ranges: Vec<(i64, i64)> =
         spec.get("years").unwrap_or("").split(',').filter_map(range).collect();
     let Some(last) = ranges.iter().map(|(_, high)| *high).max() else {
-        return Verdict::Unknown(
+        return RuleResult::Unknown(
             ResultCode::UNPACK_ERROR,
             "Rule has invalid years (expected a year or a range, like 2024-2026)",
         );
     };
     if fields.year > last {
-        return Verdict::Is(ResultCode::AFTER_RANGE);
+        return RuleResult::Is(ResultCode::AFTER_RANGE);
     }
     if !ranges.iter().any(|(low, high)| (*low..=*high).contains(&fields.year)) {
-        return Verdict::Is(ResultCode::BEFORE_RANGE);
+        return RuleResult::Is(ResultCode::BEFORE_RANGE);
     }
     for (name, value) in [
         ("months", fields.month),
@@ -217,10 +220,10 @@ fn years(spec: &Element, at: DateTime) -> Verdict {
     ] {
         let Some(text) = spec.get(name) else { continue };
         if !text.split(',').filter_map(range).any(|(low, high)| (low..=high).contains(&value)) {
-            return Verdict::Is(ResultCode::OP_UNSATISFIED);
+            return RuleResult::Is(ResultCode::OP_UNSATISFIED);
         }
     }
-    Verdict::Is(ResultCode::OK)
+    RuleResult::Is(ResultCode::OK)
 }
 
 #[cfg(test)]
@@ -241,7 +244,7 @@ mod tests {
         let exit = |id: &str, date: &str| {
             let at = DateTime::parse(date, 0, 0).unwrap();
             match check(&document, id, at, 0, 0) {
-                Verdict::Is(rc) | Verdict::Unknown(rc, _) => rc.standard(),
+                RuleResult::Is(rc) | RuleResult::Unknown(rc, _) => rc.standard(),
             }
         };
         // -1023, -1024 and -1025 are before, within and after the range; -1021 is unsatisfied; 95

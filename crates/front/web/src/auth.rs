@@ -33,7 +33,7 @@ use xml::Element;
 
 pub use caller::{Account, Caller, CallerKind};
 pub use error::AuthError;
-use protocol::{FIELD_MAX, Login, Request, Verdict};
+use protocol::{FIELD_MAX, Login, PasswordResult, Request};
 pub use registry::{IssuedToken, NewToken, TokenInfo};
 pub use role::Role;
 use sessions::{LoginLimit, SessionId, Sessions};
@@ -197,10 +197,10 @@ impl Auth {
         }
         let login = Login { user: user.to_owned(), password: password.to_owned(), address };
         let verdict = protocol::call(&Request::Login(login)).await.unwrap_or_else(|error| {
-            Verdict::Unavailable(format!("quorate-web-auth does not respond ({error})"))
+            PasswordResult::Unavailable(format!("quorate-web-auth does not respond ({error})"))
         });
         match verdict {
-            Verdict::Accepted(user) => {
+            PasswordResult::Accepted(user) => {
                 notice!("Accepted the login of {user} from {address}");
                 let at = Timestamp::now().as_second();
                 let login = SignedLogin { user, at, random: token::random::<32>()? };
@@ -223,15 +223,15 @@ impl Auth {
                 );
                 Ok(SetCookie::new(&cookie, None))
             }
-            Verdict::Rejected(reason) => {
+            PasswordResult::Rejected(reason) => {
                 notice!("Rejected a login from {address}: {reason}");
                 Err(AuthError::WrongPassword)
             }
-            Verdict::Disabled(reason) => {
+            PasswordResult::Disabled(reason) => {
                 notice!("Rejected a login from {address}: {reason}");
                 Err(AuthError::Disabled(reason))
             }
-            Verdict::Unavailable(reason) => {
+            PasswordResult::Unavailable(reason) => {
                 warning!(
                     "Cannot check a login from {address}: {reason}. See `systemctl status \
                      quorate-web-auth`"
@@ -416,10 +416,10 @@ impl Auth {
             let users = &mut self.state().users;
             let role = users.get(name).filter(|old| old.groups == groups).and_then(|old| old.role);
             let is_disabled = match verdict {
-                Ok(Verdict::Accepted(_)) => false,
-                Ok(Verdict::Rejected(_) | Verdict::Disabled(_)) => true,
+                Ok(PasswordResult::Accepted(_)) => false,
+                Ok(PasswordResult::Rejected(_) | PasswordResult::Disabled(_)) => true,
                 // A restart of the service must not end all sessions.
-                Ok(Verdict::Unavailable(_)) | Err(_) => {
+                Ok(PasswordResult::Unavailable(_)) | Err(_) => {
                     users.get(name).is_some_and(|old| old.is_disabled)
                 }
             };

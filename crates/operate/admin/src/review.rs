@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use status::coverage::{Coverage, Effect, Known, NodeCoverage, Risk, Verdict, coverage};
+use status::coverage::{Coverage, Effect, Fenceability, Known, NodeCoverage, Risk, coverage};
 use status::problems::rules::{self, Checker};
 use status::problems::{Kind, Level, Problem, Severity, Votes, texts};
 use status::{View, clock};
@@ -158,7 +158,7 @@ impl Review {
                 if was.is_none() || old != Some(node) {
                     self.0.push(rules::of_node(node));
                 }
-            } else if was.is_none_or(Verdict::is_possible) {
+            } else if was.is_none_or(Fenceability::is_possible) {
                 self.0.push(rules::of_node(node));
             }
         }
@@ -197,7 +197,7 @@ fn loses_last_means(old: &NodeCoverage, new: &NodeCoverage, after: &Coverage) ->
         })
     };
     let (was, is) = (old.verdict(), new.verdict());
-    !is.is_possible() && is < was && !(was == Verdict::Unknown && is_narrowed())
+    !is.is_possible() && is < was && !(was == Fenceability::Unknown && is_narrowed())
 }
 
 /// Tries requests on a copy of a CIB, to review them before they are sent.

@@ -33,7 +33,7 @@ pub use loaded::differences_from_engine;
 
 use std::path::Path;
 
-use status::readiness::{Note, Verdict};
+use status::readiness::{CheckResult, Note};
 
 /// All checks of a plain `quorate doctor`, for another node.
 pub fn findings() -> Vec<report::Sent> {
@@ -47,7 +47,7 @@ pub fn free_space() -> Vec<Note> {
     let facts = facts::Facts { disks: gather::disks(), ..Default::default() };
     let low =
         checks::disk::check(&facts).into_iter().filter(|it| it.severity > finding::Severity::Note);
-    low.map(|it| Verdict::Risk.note(it.text)).collect()
+    low.map(|it| CheckResult::Risk.note(it.text)).collect()
 }
 
 /// Checks the token timeout of the engine that runs on this host.

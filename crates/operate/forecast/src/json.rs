@@ -8,7 +8,7 @@ use scheduler::whatif::{Change, Locations, Placement, Unfenceable};
 use serde_json::{Value, json};
 
 use crate::Forecast;
-use crate::survival::{Baseline, Verdict};
+use crate::survival::{Baseline, FailureOutcome};
 
 /// The output of `quorate whatif --json`.
 pub fn whatif_json(forecast: &Forecast) -> Value {
@@ -70,7 +70,7 @@ pub fn readiness_notes(baseline: &Baseline) -> Vec<String> {
 
 /// The output of `quorate survive --json`. `failures` is the value of `--failures`, and `verdicts`
 /// has one entry per simulated set of failed nodes.
-pub fn survival_json(baseline: &Baseline, failures: usize, verdicts: &[Verdict]) -> Value {
+pub fn survival_json(baseline: &Baseline, failures: usize, verdicts: &[FailureOutcome]) -> Value {
     let texts = |names: &[EcoString]| Value::from_iter(names.iter().map(|name| name.as_str()));
     let exempt = baseline.exempt.iter().map(|(rsc, why)| {
         json!({
@@ -79,7 +79,7 @@ pub fn survival_json(baseline: &Baseline, failures: usize, verdicts: &[Verdict])
             "text": baseline.idle.get(rsc).map_or(why.text(), String::as_str),
         })
     });
-    let verdict = |v: &Verdict| {
+    let verdict = |v: &FailureOutcome| {
         let lost = v.lost.iter().map(|loss| {
             json!({
                 "resource": loss.resource.as_str(),

@@ -60,7 +60,7 @@ pub struct FailureSimulator<'a> {
 
 /// The outcome of one simulated failure.
 #[derive(Clone, Debug)]
-pub struct Verdict {
+pub struct FailureOutcome {
     /// The nodes that failed.
     pub failed: Vec<EcoString>,
     /// Whether the remaining nodes have quorum.
@@ -83,7 +83,7 @@ pub struct Verdict {
     pub lost: Vec<Loss>,
 }
 
-impl Verdict {
+impl FailureOutcome {
     /// Whether the cluster becomes stable again and no service is lost.
     pub fn is_survived(&self) -> bool {
         self.stable && self.lost.is_empty()
@@ -126,8 +126,10 @@ impl Baseline {
     }
 
     /// Whether the cluster runs its services without a failure, and survives every failure tried.
-    pub fn survives(&self, verdicts: &[Verdict]) -> bool {
-        self.stable && self.unavailable.is_empty() && verdicts.iter().all(Verdict::is_survived)
+    pub fn survives(&self, verdicts: &[FailureOutcome]) -> bool {
+        self.stable
+            && self.unavailable.is_empty()
+            && verdicts.iter().all(FailureOutcome::is_survived)
     }
 
     /// Calls `work` with a simulator for this thread.
@@ -142,7 +144,7 @@ impl Baseline {
         &self,
         failures: usize,
         is_cancelled: impl Fn() -> bool,
-    ) -> Option<Vec<Verdict>> {
+    ) -> Option<Vec<FailureOutcome>> {
         self.simulate(|simulator| {
             let sets = self.sets(failures);
             sets.iter().map(|set| (!is_cancelled()).then(|| simulator.try_set(set))).collect()
@@ -208,7 +210,7 @@ fn unchecked(state: &ClusterState, Facts { readiness, .. }: &Facts, input: Input
 
 impl FailureSimulator<'_> {
     /// Simulates the simultaneous failure of these nodes of the baseline, and the recovery.
-    pub fn try_set(&self, failed: &[EcoString]) -> Verdict {
+    pub fn try_set(&self, failed: &[EcoString]) -> FailureOutcome {
         let baseline = self.baseline;
         let events = Events {
             node_fail: failed.iter().map(ToString::to_string).collect(),
@@ -231,7 +233,7 @@ impl FailureSimulator<'_> {
         };
         let mut degraded = Vec::from_iter(baseline.cloned.iter().filter(has_fewer).cloned());
         degraded.sort();
-        Verdict {
+        FailureOutcome {
             failed: failed.to_vec(),
             quorate,
             fenced: end.fenced,

@@ -11,7 +11,7 @@ use cli::{Command, Parsed, operands, value};
 
 use crate::input::{ImportError, Input, decode};
 use crate::loads::DEFINITIONS;
-use crate::trial::{self, Verdict};
+use crate::trial::{self, CheckResult};
 use crate::{Agents, Imported, import_with};
 
 pub(crate) fn command() -> Command {
@@ -111,11 +111,12 @@ fn check(folder: &Path, as_json: bool) -> Result<CrmExit, (CrmExit, String)> {
     for (verdict, what) in &found {
         text += &format!("{:<12} {}\n", trial::word(*verdict), escape_for_terminal(what));
     }
-    let count = |wanted: Verdict| found.iter().filter(|(verdict, _)| *verdict == wanted).count();
-    let (failed, unchecked) = (count(Verdict::Fails), count(Verdict::Unchecked));
+    let count =
+        |wanted: CheckResult| found.iter().filter(|(verdict, _)| *verdict == wanted).count();
+    let (failed, unchecked) = (count(CheckResult::Fails), count(CheckResult::Unchecked));
     text += &format!("On this node, {failed} would fail, and {unchecked} could not be checked.\n");
     if as_json {
-        let row = |(verdict, what): &(Verdict, String)| serde_json::json!({ "verdict": trial::word(*verdict), "text": what });
+        let row = |(verdict, what): &(CheckResult, String)| serde_json::json!({ "verdict": trial::word(*verdict), "text": what });
         text = format!("{}\n", serde_json::Value::from_iter(found.iter().map(row)));
     }
     print(&text).map_err(|why| (CrmExit::Error, why))?;

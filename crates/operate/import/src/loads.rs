@@ -12,7 +12,7 @@ pub const DEFINITIONS: &str = "cluster.crm";
 
 /// What the shell's checks have found.
 #[derive(Default, Debug)]
-pub struct Verdict {
+pub struct ShellFindings {
     /// Why the shell would refuse the definitions. Most messages start with a resource's ID.
     pub errors: Vec<Problem>,
     /// The agents whose metadata are not available here, so that their resources were not checked.
@@ -35,9 +35,9 @@ pub fn agent_of(resource: &Element) -> Option<AgentName> {
 }
 
 /// Checks a CIB as the shell does before a commit. Missing agents are not errors.
-pub fn check(cib: &Element) -> Verdict {
+pub fn check(cib: &Element) -> ShellFindings {
     let installed = AgentDirs::system();
-    let mut verdict = Verdict::default();
+    let mut verdict = ShellFindings::default();
     // The shell checks only what has changed, so these go into the earlier CIB.
     let mut exempt = cib::empty(0);
     for primitive in cib.descendants().filter(|one| one.name() == "primitive") {
@@ -92,14 +92,14 @@ pub fn report(definitions: &str, agents: Agents, ledger: &mut Ledger) {
             format!("{place} does not work until you complete {id}: {what}"),
         );
     }
-    let Verdict { errors, unchecked } = match agents {
+    let ShellFindings { errors, unchecked } = match agents {
         Agents::Installed => parse(definitions).map_or_else(
-            |errors| Verdict {
+            |errors| ShellFindings {
                 errors: errors
                     .into_iter()
                     .map(|it| Problem::error(Kind::ConfigurationError, it, ""))
                     .collect(),
-                ..Verdict::default()
+                ..ShellFindings::default()
             },
             |cib| check(&cib),
         ),

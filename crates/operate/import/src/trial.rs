@@ -6,19 +6,19 @@ use std::path::Path;
 use agents::{AgentDirs, Class};
 use readiness::{Checker, Purpose, Resource};
 use scheduler::Input;
+pub use status::readiness::CheckResult;
 use status::readiness::Note;
-pub use status::readiness::Verdict;
 use xml::Element;
 
 use crate::heartbeat::SCRIPTS;
 use crate::loads;
 
-pub fn word(verdict: Verdict) -> &'static str {
+pub fn word(verdict: CheckResult) -> &'static str {
     match verdict {
-        Verdict::Fails => "would fail",
-        Verdict::Risk | Verdict::Hint => "warning",
-        Verdict::Unchecked => "not checked",
-        Verdict::Passed => "ok",
+        CheckResult::Fails => "would fail",
+        CheckResult::Risk | CheckResult::Hint => "warning",
+        CheckResult::Unchecked => "not checked",
+        CheckResult::Passed => "ok",
     }
 }
 
@@ -32,25 +32,25 @@ pub fn run(conf: Option<&str>, definitions: &str) -> Vec<Note> {
         .and_then(|conf| setup::imported::local_node(conf.as_bytes()).map_err(String::from));
     let mut found = Vec::new();
     if let Err(why) = &node {
-        found.push(Verdict::Fails.note(format!("corosync.conf: {why}")));
+        found.push(CheckResult::Fails.note(format!("corosync.conf: {why}")));
     }
     let cib = loads::parse(definitions);
     match &cib {
         Ok(cib) => found.extend(loads::check(cib).errors.into_iter().map(|error| {
             let error = error.text;
-            Verdict::Fails
+            CheckResult::Fails
                 .note(format!("{} does not load: {error}", loads::place(definitions, &error)))
         })),
         Err(errors) => found.extend(errors.iter().map(|error| {
-            Verdict::Fails.note(format!("{} does not load: {error}", loads::DEFINITIONS))
+            CheckResult::Fails.note(format!("{} does not load: {error}", loads::DEFINITIONS))
         })),
     }
     match (node, cib) {
         (Ok(node), Ok(cib)) => found.extend(on_node(&node, cib, definitions)),
-        _ => found.push(Verdict::Unchecked.note("what the resources need on this node")),
+        _ => found.push(CheckResult::Unchecked.note("what the resources need on this node")),
     }
     let network = "the key, the firewall and the other nodes: `quorate doctor` checks those";
-    found.push(Verdict::Unchecked.note(network));
+    found.push(CheckResult::Unchecked.note(network));
     found.sort_by_key(|it| it.verdict);
     found
 }
@@ -68,7 +68,8 @@ fn on_node(node: &str, cib: Element, definitions: &str) -> Vec<Note> {
     }
     // What has passed takes one line for each resource.
     found.dedup_by(|(id, note), (earlier_id, earlier)| {
-        let continues = id == earlier_id && [note.verdict, earlier.verdict] == [Verdict::Passed; 2];
+        let continues =
+            id == earlier_id && [note.verdict, earlier.verdict] == [CheckResult::Passed; 2];
         if continues {
             earlier.text = format!("{}; {}", earlier.text, note.text);
         }
@@ -85,11 +86,11 @@ fn special_case(Resource { agent, config, .. }: &Resource) -> Option<Note> {
     if !config.is_allowed {
         let but = ", but its agent is missing, so load cluster.crm on another node";
         let but = if AgentDirs::system().exists(agent) { "" } else { but };
-        return Some(Verdict::Passed.note(format!("it never runs here{but}")));
+        return Some(CheckResult::Passed.note(format!("it never runs here{but}")));
     }
     let (kind, script) = (&agent.kind, format!("{SCRIPTS}/{}", agent.kind));
     (agent.class == Class::Service && Path::new(&script).exists()).then(|| {
-        Verdict::Fails.note(format!(
+        CheckResult::Fails.note(format!(
             "Heartbeat ran {script}, not the service {kind}; change the agent to `lsb:{script}`"
         ))
     })

@@ -3,7 +3,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::job::{JobId, Rank, Record, Verdict};
+use crate::job::{JobId, Rank, Record, StepResult};
 pub use crate::key_exchange::SealedKey;
 use crate::nodes::Node;
 use crate::question::{Answer, Question};
@@ -39,7 +39,7 @@ pub enum JobMessage {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Report {
     pub rank: Rank,
-    pub verdict: Option<Verdict>,
+    pub verdict: Option<StepResult>,
     pub delay: Option<Delay>,
     pub is_cancelled: bool,
 }

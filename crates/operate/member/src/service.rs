@@ -15,7 +15,7 @@ use peers::Peers;
 pub use state::{Secrets, State};
 use status::jobs::JobSummary;
 
-use crate::job::{Attempt, JobId, Rank, Record, Step, Verdict};
+use crate::job::{Attempt, JobId, Rank, Record, Step, StepResult};
 use crate::message::{Delay, Force, JobMessage, Report};
 use crate::nodes::{Node, Peer, names};
 use crate::published::Published;
@@ -209,7 +209,7 @@ impl Service {
         }
         // The others have received this verdict too, so they need not fence this node.
         let has_stopped = (from.node, report.rank) == (self.own, rank)
-            && matches!(report.verdict, Some(Verdict::Done(_)));
+            && matches!(report.verdict, Some(StepResult::Done(_)));
         if has_stopped && self.state.current().is_some_and(|it| part::must_leave(self.own, it)) {
             self.outputs.push_back(Output::Erase);
         }
@@ -245,7 +245,7 @@ impl Service {
             }
             // This verdict needs no disk: without the record, a node fails the check, too.
             Err(why) if rank.position == 0 && rank.id != self.stored_job => {
-                self.state.verdict.get_or_insert(Verdict::Failed(why));
+                self.state.verdict.get_or_insert(StepResult::Failed(why));
                 Disk::Current
             }
             Err(why) => Disk::Failed(why),
@@ -260,7 +260,7 @@ impl Service {
                 self.outputs.push_back(Output::Log(line));
             }
             self.state.secrets = None;
-            return self.decide(Verdict::Done(None));
+            return self.decide(StepResult::Done(None));
         };
         let recovery = RECOVERY * u32::from(self.is_interrupted && step.is_for_one_node());
         let limit = step.limit().saturating_add(recovery);
@@ -271,7 +271,7 @@ impl Service {
             Attempt::Done(_) if is_split && step.changes_cib() => {
                 ("a node has left during this step".into(), false)
             }
-            Attempt::Done(note) => return self.decide(Verdict::Done(note)),
+            Attempt::Done(note) => return self.decide(StepResult::Done(note)),
             Attempt::Busy(why) => (why, false),
             Attempt::Blocked(why) => (why, true),
             Attempt::NotYet(why) if now.since(not_yet_since) < limit => {
@@ -283,14 +283,14 @@ impl Service {
                 (why, true)
             }
             Attempt::NotYet(why) | Attempt::Failed(why) => {
-                return self.decide(Verdict::Failed(why));
+                return self.decide(StepResult::Failed(why));
             }
         };
         self.effort.delay = Some(Delay { why, needs_administrator });
         self.effort.retry_at = now + RETRY_INTERVAL;
     }
 
-    fn decide(&mut self, verdict: Verdict) {
+    fn decide(&mut self, verdict: StepResult) {
         (self.state.verdict, self.effort.delay, self.disk) = (Some(verdict), None, Disk::Outdated);
     }
 
@@ -315,14 +315,14 @@ impl Service {
         let Some(record) = &self.state.record else { return };
         let takes_part = record.participants().any(|it| it.id == self.own);
         if takes_part && (self.effort.gives_up || self.state.is_cancelled && record.can_cancel()) {
-            return self.decide(Verdict::Cancelled);
+            return self.decide(StepResult::Cancelled);
         }
         match part::of(self.own, record, &self.peers, self.is_interrupted) {
             Part::Wait => (self.effort.not_yet_since, self.effort.delay) = (None, None),
             Part::Known(attempt) => self.on_attempt(now, attempt),
             Part::Try(Step::Check) if self.state.secrets.is_none() => {
                 let why = "quorate-member has missed the start of the job; repeat the command";
-                self.decide(Verdict::Failed(why.into()));
+                self.decide(StepResult::Failed(why.into()));
             }
             Part::Try(_) if now < self.effort.retry_at => {}
             Part::Try(step) => {

@@ -14,7 +14,9 @@ use crate::jobs::trial::{Limits, Trial};
 use crate::jobs::unit_tasks::UnitTasks;
 use crate::service::Adoption;
 use crate::store::{require_permission, store};
-use crate::{ChangeNumber, Effect, Host, NotRunning, Prediction, Proposal, Seen, propose};
+use crate::{
+    ChangeNumber, ClusterSnapshot, Effect, Host, NotRunning, Prediction, Proposal, propose,
+};
 
 #[derive(Clone, Debug, Default)]
 pub struct Written {
@@ -84,17 +86,17 @@ pub fn stop_first(
     force: Force,
 ) -> Result<Written> {
     require_permission(host, (real, wanted))?;
-    let seen = Seen::new(real.clone(), host.voters(), &host.secrets(&[real]));
+    let snapshot = ClusterSnapshot::new(real.clone(), host.voters(), &host.secrets(&[real]));
     let timeout_s = Limits::default().timeout_s;
-    let (deletion, marked) = Deletion::begin(&seen, (stops, wanted), force, timeout_s);
+    let (deletion, marked) = Deletion::begin(&snapshot, (stops, wanted), force, timeout_s);
     let mut with_job = marked.clone();
-    deletion.store_as(&mut with_job, &host.owner(), seen.now);
+    deletion.store_as(&mut with_job, &host.owner(), snapshot.now);
     // As an alert, the job would show its passwords to the users of an older node.
     let is_private = !cib::acl::is_enabled(real) || cib::jobs::differ(real, &with_job);
     // Roles may allow the change, but not its job, which needs each changed section completely.
     // The caller then performs all steps.
     let mut changed_with_job = wanted.clone();
-    deletion.store_as(&mut changed_with_job, &host.owner(), seen.now);
+    deletion.store_as(&mut changed_with_job, &host.owner(), snapshot.now);
     let is_allowed = |cib| require_permission(host, (real, cib)).is_ok();
     let is_stored = Deletion::of(real) == Ok(None)
         && is_private
@@ -118,11 +120,11 @@ fn on_trial(
             Error::new(ErrorKind::Denied, detail).with_help("Commit the change without it.")
         );
     }
-    let seen = Seen::new(real.clone(), host.voters(), &host.secrets(&[real]));
+    let snapshot = ClusterSnapshot::new(real.clone(), host.voters(), &host.secrets(&[real]));
     let Adoption { added, tasks, .. } = proposal.adoption.clone().unwrap_or_default();
-    let (trial, owner) = (Trial::begin(&seen, merged, limits)?, host.owner());
-    let mut cib = trial.first_write(&seen, (merged, &added), proposal.force, &owner)?;
-    UnitTasks::add(&mut cib, &tasks, &owner, seen.now)?;
+    let (trial, owner) = (Trial::begin(&snapshot, merged, limits)?, host.owner());
+    let mut cib = trial.first_write(&snapshot, (merged, &added), proposal.force, &owner)?;
+    UnitTasks::add(&mut cib, &tasks, &owner, snapshot.now)?;
     Ok(cib)
 }
 

@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use crate::jobs::turns;
-use crate::{Effect, FenceAction, Host, Op, Options, Section, Seen, TOOL, configure, declared};
+use crate::{
+    ClusterSnapshot, Effect, FenceAction, Host, Op, Options, Section, TOOL, configure, declared,
+};
 use admin::cluster::Cluster;
 use admin::error::AdminError;
 use admin::nvpairs::{self, AttributeError, Selector};
@@ -175,18 +177,19 @@ impl Draft<'_> {
                 self.edit_node(op)
             }
             Op::Relocate { resource, to } => {
-                let seen = self.seen()?;
-                let is_promotable = seen.model.resource(resource).is_some_and(|it| it.promotable);
+                let snapshot = self.snapshot()?;
+                let is_promotable =
+                    snapshot.model.resource(resource).is_some_and(|it| it.promotable);
                 if let Some(node) = to.as_ref().filter(|_| is_promotable && self.force == Force::No)
                 {
-                    crate::jobs::relocation::require_promotion_score(&seen, resource, node)?;
+                    crate::jobs::relocation::require_promotion_score(&snapshot, resource, node)?;
                 }
                 let role = is_promotable.then_some(ResourceRole::Promoted);
                 let goal =
                     Op::Move { resource: resource.clone(), to: to.clone(), role, until: None };
                 self.edit_resource(&goal)?;
                 self.warnings.extend(Relocation::begin(
-                    &seen,
+                    &snapshot,
                     &mut self.cib,
                     resource,
                     &self.host.owner(),
@@ -196,15 +199,15 @@ impl Draft<'_> {
             }
             Op::Drain { node } => self.drain(node),
             Op::Undrain { node } => {
-                let seen = self.seen()?;
-                if !turns::is_online(&seen, node) {
+                let snapshot = self.snapshot()?;
+                if !turns::is_online(&snapshot, node) {
                     return Err(refused(format!(
                         "{node} is not online. Start the cluster there first."
                     )));
                 }
                 self.end_transient_mode(&Op::Online { node: node.clone() })?;
-                self.cib = turns::undrain(&seen, node, self.force != Force::No)?;
-                self.warnings.extend(turns::notes(&seen, &self.cib));
+                self.cib = turns::undrain(&snapshot, node, self.force != Force::No)?;
+                self.warnings.extend(turns::notes(&snapshot, &self.cib));
                 Ok(())
             }
             Op::Fence { node, action, .. } => {
@@ -263,7 +266,7 @@ impl Draft<'_> {
     }
 
     /// The state for an operation that stores a job, which ACLs do not provide for.
-    fn seen(&self) -> Result<Seen> {
+    fn snapshot(&self) -> Result<ClusterSnapshot> {
         if self.host.restricted(self.real).is_some() {
             let detail = "This operation is not available under access-control roles.";
             return Err(
@@ -271,13 +274,19 @@ impl Draft<'_> {
             );
         }
         let node = base::paths::host_name();
-        Ok(Seen::at(&node, self.host.now(), self.cib.clone(), self.host.voters(), self.secrets))
+        Ok(ClusterSnapshot::at(
+            &node,
+            self.host.now(),
+            self.cib.clone(),
+            self.host.voters(),
+            self.secrets,
+        ))
     }
 
     fn service(&mut self, name: &str, parts: Parts) -> Result<()> {
-        let seen = self.seen().map_err(|it| it.with_help("Add its resources instead."))?;
+        let snapshot = self.snapshot().map_err(|it| it.with_help("Add its resources instead."))?;
         let (cib, warnings) =
-            service::plan(self.host, &seen, (name, parts), self.force, &mut self.adoption)?;
+            service::plan(self.host, &snapshot, (name, parts), self.force, &mut self.adoption)?;
         self.cib = cib;
         self.warnings.extend(warnings);
         Ok(())
@@ -312,10 +321,10 @@ impl Draft<'_> {
     }
 
     fn drain(&mut self, node: &str) -> Result<()> {
-        let (mut seen, location) = (self.seen()?, self.host.location());
-        if seen.idle_for.is_none() && seen.can_decide() && location.is_local() {
+        let (mut snapshot, location) = (self.snapshot()?, self.host.location());
+        if snapshot.idle_for.is_none() && snapshot.can_decide() && location.is_local() {
             let waited = admin::wait_idle::wait(&location, TOOL, IDLE_WAIT);
-            seen.idle_for = waited.is_ok().then_some(Duration::ZERO);
+            snapshot.idle_for = waited.is_ok().then_some(Duration::ZERO);
         }
         let request = turns::Request {
             node: node.to_owned(),
@@ -324,9 +333,9 @@ impl Draft<'_> {
             timeout_s: turns::DEFAULT_TIMEOUT_S,
             is_forced: self.force != Force::No,
         };
-        self.cib = turns::take(&seen, &request)?;
-        self.warnings.extend(turns::warnings(&seen, node));
-        match turns::obstacle(&seen, node) {
+        self.cib = turns::take(&snapshot, &request)?;
+        self.warnings.extend(turns::warnings(&snapshot, node));
+        match turns::obstacle(&snapshot, node) {
             Some(why) if self.force == Force::No => {
                 let mut error = refused(format!("Cannot drain {node}. {why}"))
                     .with_help("Solve that first. An administrator can also force the drain.");

@@ -14,8 +14,8 @@ use status::secrets::Secrets;
 use xml::Element;
 
 use crate::jobs::Step;
-use crate::jobs::turns::Here;
-use crate::{Local, Op, Proposal, Seen, propose};
+use crate::jobs::turns::DecidingHost;
+use crate::{ClusterSnapshot, Local, Op, Proposal, propose};
 
 /// Three online nodes.
 pub fn empty() -> Element {
@@ -50,8 +50,8 @@ pub fn running(text: &str) -> Element {
     settled(&load(&empty(), &format!("{text}\nproperty stonith-enabled=false")), &[])
 }
 
-pub fn seen(cib: &Element) -> Seen {
-    Seen::new(cib.clone(), None, &Secrets::default())
+pub fn snapshot(cib: &Element) -> ClusterSnapshot {
+    ClusterSnapshot::new(cib.clone(), None, &Secrets::default())
 }
 
 /// The plan of `quorate apply --force`, which accepts agents that are not installed.
@@ -64,7 +64,7 @@ pub fn proposed(cib: &Element, text: &str, prune: bool) -> Proposal {
 /// resources. Panics if a step deletes an active resource.
 pub fn finished(cib: &Element) -> (Element, Vec<String>) {
     let (mut cib, mut actions) = (cib.clone(), Vec::new());
-    let here = Here { node: "n1".into(), boot: String::new(), is_command_gone: false };
+    let here = DecidingHost { node: "n1".into(), boot: String::new(), is_command_gone: false };
     let mut now = Time::now();
     loop {
         let end = crate::prediction::settled(cib, &[], Time::now());
@@ -72,12 +72,12 @@ pub fn finished(cib: &Element) -> (Element, Vec<String>) {
             .extend(end.executed.iter().map(|it| format!("{} {}", it.task, base_id(&it.resource))));
         now = crate::jobs::after(now, 100);
         let idle_for = Some(Duration::from_secs(60));
-        let seen = Seen { now, idle_for, ..seen(&end.cib) };
-        let Some(Step::Change(_, next)) = crate::jobs::takeover::due(&seen, &here) else {
-            return (seen.cib, actions);
+        let snapshot = ClusterSnapshot { now, idle_for, ..snapshot(&end.cib) };
+        let Some(Step::Change(_, next)) = crate::jobs::takeover::due(&snapshot, &here) else {
+            return (snapshot.cib, actions);
         };
-        for id in crate::jobs::stops::missing_from(&next, &seen.cib) {
-            assert_eq!(seen.model.resource(&id).unwrap().instances, [], "{id} is deleted");
+        for id in crate::jobs::stops::missing_from(&next, &snapshot.cib) {
+            assert_eq!(snapshot.model.resource(&id).unwrap().instances, [], "{id} is deleted");
         }
         cib = next;
     }

@@ -12,7 +12,7 @@
 //! | [`failover_test`] | moves a service through all nodes |
 //! | [`turns`] | takes one node out of the cluster for planned work |
 //!
-//! A decision is a pure function of the record and a [`Seen`]. A [`Watch`] keeps that up to date,
+//! A decision is a pure function of the record and a [`ClusterSnapshot`]. A [`Watch`] keeps that up to date,
 //! and performs the steps. The command that created a job performs them at once. The worker on each
 //! node performs those that stay undone ([`takeover`]). A step's change applies only to the CIB
 //! version that it was decided on, so it happens only once.
@@ -23,7 +23,7 @@ mod deferred;
 pub mod deletion;
 pub mod failover_test;
 pub mod relocation;
-mod seen;
+mod snapshot;
 pub mod stops;
 pub mod takeover;
 pub mod trial;
@@ -39,7 +39,7 @@ use xml::Element;
 use crate::Effect;
 
 pub use cancellation::Cancellation;
-pub use seen::Seen;
+pub use snapshot::ClusterSnapshot;
 pub use watch::{Watch, await_join};
 
 /// The CIB may look idle between an action's result and the attributes that follow from it.
@@ -57,8 +57,8 @@ pub enum Step {
 
 impl Step {
     /// The step that makes this change to the CIB, and sends no request.
-    pub(crate) fn edit(seen: &Seen, edit: impl FnOnce(&mut Element)) -> Step {
-        let mut cib = seen.cib.clone();
+    pub(crate) fn edit(snapshot: &ClusterSnapshot, edit: impl FnOnce(&mut Element)) -> Step {
+        let mut cib = snapshot.cib.clone();
         edit(&mut cib);
         Step::Change(Vec::new(), cib)
     }

@@ -39,7 +39,7 @@ pub use draft::{confirm_off_warning, fencing_warning, may_operate};
 pub use effects::Effect;
 pub use error::{Error, ErrorKind};
 pub use host::{Host, Local, TOKEN_SET};
-pub use jobs::Seen;
+pub use jobs::ClusterSnapshot;
 pub use number::ChangeNumber;
 pub use objects::changed_objects;
 pub use op::{Commit, FenceAction, NotRunning, Op, Outcome, Plan, Section};

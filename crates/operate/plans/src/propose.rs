@@ -215,10 +215,10 @@ pub fn propose(
         .concat()
         .into_iter()
         .map(|text| secrets.redact(&text));
-    let mut seen = std::collections::HashSet::new();
-    let warnings = all.filter(|text| seen.insert(text.clone())).collect();
+    let mut listed = std::collections::HashSet::new();
+    let warnings = all.filter(|text| listed.insert(text.clone())).collect();
     let problems = unmet.iter().chain(&found).map(|it| build::problem(it, &secrets));
-    let problems = problems.filter(|it| seen.remove(&it.text)).collect();
+    let problems = problems.filter(|it| listed.remove(&it.text)).collect();
     let plan = Plan {
         id: String::new(),
         by: host.author(),

@@ -24,7 +24,7 @@ use crate::error::{Error, ErrorKind, Result};
 use crate::jobs::relocation::Relocation;
 use crate::jobs::unit_tasks::Task;
 use crate::store::require_permission;
-use crate::{Host, NotRunning, Seen};
+use crate::{ClusterSnapshot, Host, NotRunning};
 
 /// What a plan has found out about the services that it defines.
 #[derive(Clone, Debug, Default)]
@@ -56,24 +56,24 @@ fn refused(why: impl Into<String>) -> Error {
 /// The CIB in which the service has these parts, and warnings.
 pub(crate) fn plan(
     host: &dyn Host,
-    seen: &Seen,
+    snapshot: &ClusterSnapshot,
     (name, parts): (&str, Parts),
     force: Force,
     adoption: &mut Option<Adoption>,
 ) -> Result<(Element, Vec<String>)> {
-    let parts = parts.unmasked(Parts::of(&seen.cib, name).unwrap_or_default())?.parsed()?;
-    if Parts::of(&seen.cib, name).as_ref() == Some(&parts) {
-        return Ok((seen.cib.clone(), Vec::new()));
+    let parts = parts.unmasked(Parts::of(&snapshot.cib, name).unwrap_or_default())?.parsed()?;
+    if Parts::of(&snapshot.cib, name).as_ref() == Some(&parts) {
+        return Ok((snapshot.cib.clone(), Vec::new()));
     }
-    let draft = define(&seen.cib, name, &parts, &Default::default())?;
+    let draft = define(&snapshot.cib, name, &parts, &Default::default())?;
     if !host.location().is_local() {
         let note = "No node was asked, because this is not the CIB of the local cluster.";
         return Ok((draft, vec![note.into()]));
     }
-    if !seen.can_decide() {
+    if !snapshot.can_decide() {
         return Err(refused("The cluster has no quorum or no DC; see `quorate status`."));
     }
-    if !Seen::new(draft.clone(), None, &Default::default()).is_managed(name) {
+    if !ClusterSnapshot::new(draft.clone(), None, &Default::default()).is_managed(name) {
         return Err(refused(format!(
             "The cluster would not manage {name}, so it cannot try the change. End the maintenance first."
         )));
@@ -81,19 +81,19 @@ pub(crate) fn plan(
     let ids = group_of(&draft, name).into_iter().flat_map(primitives).filter_map(Element::id);
     let ids = Vec::from_iter(ids);
     // The answers describe the nodes' files, which are not for a user who may only read.
-    require_permission(host, (&seen.cib, &draft))?;
+    require_permission(host, (&snapshot.cib, &draft))?;
     let answers = survey::ask(&host.location(), name, &parts)?;
-    let mut found = survey::judge(seen, (name, &ids), &answers, force)?;
+    let mut found = survey::judge(snapshot, (name, &ids), &answers, force)?;
     let adoption = adoption.get_or_insert_default();
-    let added = ids.iter().filter(|id| seen.model.resource(id).is_none());
+    let added = ids.iter().filter(|id| snapshot.model.resource(id).is_none());
     adoption.added.extend(added.map(|id| (*id).to_owned()));
     adoption.nodes.extend(found.nodes);
     adoption.tasks.extend(found.tasks);
-    let mut cib = define(&seen.cib, name, &parts, &found.limits)?;
+    let mut cib = define(&snapshot.cib, name, &parts, &found.limits)?;
     // The service starts where its units ran, and on a node that is ready.
-    if found.best.is_some() && group_of(&seen.cib, name).is_none() {
+    if found.best.is_some() && group_of(&snapshot.cib, name).is_none() {
         admin::moves::set_preference(&mut cib, name, found.best.as_deref(), false);
-        found.warnings.extend(Relocation::begin(seen, &mut cib, name, &host.owner())?);
+        found.warnings.extend(Relocation::begin(snapshot, &mut cib, name, &host.owner())?);
     }
     Ok((cib, found.warnings))
 }

@@ -5,8 +5,8 @@ use std::net::IpAddr;
 
 use agents::Class;
 use agents::builtin::{Network, Place, address_in};
+use status::readiness::CheckResult::{Fails, Passed, Risk, Unchecked};
 use status::readiness::Note;
-use status::readiness::Verdict::{Fails, Passed, Risk, Unchecked};
 
 use crate::Resource;
 

@@ -3,8 +3,8 @@
 use agents::boot::{self, Cause, Start};
 use agents::units::Units;
 use base::text::shell_word;
+use status::readiness::CheckResult::{Fails, Risk, Unchecked};
 use status::readiness::Note;
-use status::readiness::Verdict::{Fails, Risk, Unchecked};
 
 const RELOAD: &str = "and run `systemctl daemon-reload`";
 

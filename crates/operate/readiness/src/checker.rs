@@ -11,7 +11,7 @@ use agents::systemd::unit_name;
 use agents::units::Units;
 use agents::{AgentDirs, AgentName, Class};
 use status::problems::Problem;
-use status::readiness::Verdict::{Fails, Hint, Passed, Risk, Unchecked};
+use status::readiness::CheckResult::{Fails, Hint, Passed, Risk, Unchecked};
 use status::readiness::{Note, definitions};
 use xml::Element;
 

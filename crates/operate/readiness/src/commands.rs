@@ -1,6 +1,6 @@
 //! Looks for the programs of a shell command without running it.
 
-use status::readiness::{Note, Verdict};
+use status::readiness::{CheckResult, Note};
 
 use crate::files::Surroundings;
 
@@ -15,7 +15,7 @@ const OPENERS: &[&str] =
 /// Checks each program that `command` names.
 pub(crate) fn check(command: &str, around: Surroundings<'_>) -> Vec<Note> {
     let Ok(words) = crm_language::words::split(command) else {
-        return vec![Verdict::Unchecked.note(format!("the programs of `{command}`"))];
+        return vec![CheckResult::Unchecked.note(format!("the programs of `{command}`"))];
     };
     let mut found = Vec::new();
     let mut is_first = true;
@@ -65,13 +65,13 @@ mod tests {
             ("$TOOL x", vec![]),
         ] {
             let mut found = check(command, Surroundings::default());
-            found.retain(|it| it.verdict == Verdict::Fails);
+            found.retain(|it| it.verdict == CheckResult::Fails);
             assert_eq!(found.len(), failing.len(), "{command}: {found:?}");
             assert!(
                 found.iter().zip(failing).all(|(it, word)| it.text.contains(word)),
                 "{found:?}"
             );
         }
-        assert_eq!(check("$TOOL x", Surroundings::default())[0].verdict, Verdict::Unchecked);
+        assert_eq!(check("$TOOL x", Surroundings::default())[0].verdict, CheckResult::Unchecked);
     }
 }

@@ -9,8 +9,8 @@ use std::os::unix::ffi::OsStrExt as _;
 use std::path::{Path, PathBuf};
 
 use ring::hmac;
+use status::readiness::CheckResult::{Passed, Risk, Unchecked};
 use status::readiness::Note;
-use status::readiness::Verdict::{Passed, Risk, Unchecked};
 
 use crate::files;
 

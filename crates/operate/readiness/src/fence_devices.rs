@@ -19,7 +19,7 @@ use programs::wait;
 use scheduler::fence_devices::{FenceDevice, fence_devices};
 use serde::{Deserialize, Serialize};
 use status::coverage::{Effect, Known, Obstacle, coverage};
-use status::readiness::Verdict::{Fails, Passed, Risk, Unchecked};
+use status::readiness::CheckResult::{Fails, Passed, Risk, Unchecked};
 use status::readiness::{Device, Fencing, Note};
 use status::{FenceEvent, FenceState, clock};
 

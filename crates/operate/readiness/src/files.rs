@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use pacemaker_client::account;
 use programs::Program;
+use status::readiness::CheckResult::{Fails, Passed, Unchecked};
 use status::readiness::Note;
-use status::readiness::Verdict::{Fails, Passed, Unchecked};
 
 /// The kernel's limit.
 const LINKS_MAX: usize = 40;

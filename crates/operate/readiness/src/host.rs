@@ -1,6 +1,6 @@
 //! Builds the report on this node's resources and its next boot.
 
-use status::readiness::{Host, Verdict};
+use status::readiness::{CheckResult, Host};
 
 use crate::digests::Digests;
 use crate::results::Results;
@@ -66,7 +66,7 @@ pub(crate) fn check_resources(
                 }
             }
         }
-        notes.retain(|it| it.verdict != Verdict::Passed);
+        notes.retain(|it| it.verdict != CheckResult::Passed);
         notes.sort_by_key(|it| (it.is_guess, it.verdict));
         // Guesses are compared between the nodes, so none may be dropped.
         let mut room = 0..NOTES_MAX;

@@ -8,8 +8,8 @@ use agents::units::Units;
 use plans::service::Mount;
 use programs::Program;
 use serde::Deserialize;
+use status::readiness::CheckResult::Fails;
 use status::readiness::Note;
-use status::readiness::Verdict::Fails;
 
 use crate::checker::device_path;
 use crate::files;

@@ -7,8 +7,8 @@ use corosync_conf::cmap::Map;
 use corosync_conf::device_client::DeviceClient;
 use corosync_conf::machine::{Machine, read_config};
 use corosync_conf::{fingerprint, totem};
+use status::readiness::CheckResult::{Fails, Hint, Risk, Unchecked};
 use status::readiness::Note;
-use status::readiness::Verdict::{Fails, Hint, Risk, Unchecked};
 
 pub(crate) fn check(units: &Units, is_remote: bool) -> Vec<Note> {
     let mut found = enabled_units(units, is_remote);

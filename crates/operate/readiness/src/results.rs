@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::hash::Hash;
 
 use serde::{Deserialize, Serialize};
-use status::readiness::{Note, Verdict};
+use status::readiness::{CheckResult, Note};
 
 use crate::state;
 
@@ -33,7 +33,7 @@ impl Results {
     pub fn begin_round(&mut self, now_s: u64) -> Option<u64> {
         let (age_s, notes) = (now_s.saturating_sub(self.since_s), self.notes.get_mut());
         let mut retries = 0..RETRIES_MAX;
-        notes.retain(|_, it| it.verdict != Verdict::Fails || retries.next().is_none());
+        notes.retain(|_, it| it.verdict != CheckResult::Fails || retries.next().is_none());
         if notes.is_empty() || age_s >= KEPT_MIN_S.max(self.cpu_ms.saturating_mul(SHARE) / 1000) {
             *self = Results { since_s: now_s, ..Results::default() };
             return None;
@@ -61,11 +61,11 @@ mod tests {
             [(10, 60, true), (10, 240, false), (4000, 960, true), (4000, 1200, false)]
         {
             let mut results = Results { cpu_ms, ..Results::default() };
-            results.get(1, || Verdict::Passed.note("old"));
-            results.get(2, || Verdict::Fails.note("old"));
+            results.get(1, || CheckResult::Passed.note("old"));
+            results.get(2, || CheckResult::Fails.note("old"));
             assert_eq!(results.begin_round(now_s), is_kept.then_some(now_s));
             let kept =
-                [1, 2].map(|it| results.get(it, || Verdict::Passed.note("new")).text == "old");
+                [1, 2].map(|it| results.get(it, || CheckResult::Passed.note("new")).text == "old");
             assert_eq!(kept, [is_kept, false]);
         }
     }

@@ -11,7 +11,7 @@ use agents::unit::Definition;
 use agents::units::Units;
 use plans::service::survey::{Question, questions};
 use plans::service::{Mount, Parts, define, group_of};
-use status::readiness::Verdict::{Fails, Risk};
+use status::readiness::CheckResult::{Fails, Risk};
 use status::readiness::{Note, Survey, Unit, UnitLimits};
 
 use crate::mounts::NewMount;

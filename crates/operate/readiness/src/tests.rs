@@ -3,7 +3,7 @@ use std::os::unix::fs::symlink;
 
 use agents::unit::Definition;
 use scheduler::Input;
-use status::readiness::Verdict::{self, Fails, Passed, Unchecked};
+use status::readiness::CheckResult::{self, Fails, Passed, Unchecked};
 
 use crate::digests::Digests;
 use crate::{Checker, Purpose, Resource, resources, units};
@@ -31,7 +31,7 @@ fn app(id: &str, operation: &str) -> String {
     )
 }
 
-fn worst(all: &[Resource], id: &str) -> Verdict {
+fn worst(all: &[Resource], id: &str) -> CheckResult {
     let at = all.iter().position(|it| it.id() == id).unwrap();
     Checker::new(all, Purpose::Round).check(at)[0].verdict
 }

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use agents::unit::Definition;
 use agents::units::Units;
+use status::readiness::CheckResult::{Fails, Passed, Risk, Unchecked};
 use status::readiness::Note;
-use status::readiness::Verdict::{Fails, Passed, Risk, Unchecked};
 
 use crate::files::{self, Access, Surroundings, guess, is_below};
 use crate::results::Results;

@@ -11,8 +11,8 @@ use agents::plugin::FenceProgram;
 use agents::{AgentDirs, Ended};
 use pacemaker_client::account;
 use programs::{Cause, Error, Program};
+use status::readiness::CheckResult::{Fails, Passed, Unchecked};
 use status::readiness::Note;
-use status::readiness::Verdict::{Fails, Passed, Unchecked};
 
 use crate::Resource;
 

@@ -6,7 +6,7 @@ use corosync_conf::file;
 use member::job::{HostStep, JobId, Step, recipes};
 use member::published::Published;
 use member::{Cluster, Error, nodes};
-use plans::Seen;
+use plans::ClusterSnapshot;
 use plans::prediction::whole_cluster;
 
 use crate::host::ThisHost;
@@ -52,13 +52,13 @@ pub(crate) fn reaction(
         return Ok(None);
     }
     let mut obstacle = None;
-    let reaction = Reaction::predict(|seen: &Seen| {
-        let secrets = admin::secrets::of(&[&seen.cib]);
+    let reaction = Reaction::predict(|snapshot: &ClusterSnapshot| {
+        let secrets = admin::secrets::of(&[&snapshot.cib]);
         let predicted = match role {
             Role::Node => added_node(conf)
-                .map(|node| whole_cluster::new_node(seen, node.id.0, &node.name, &secrets)),
-            Role::Remote => remote::with_connection(&seen.cib, &joiner.name, from)
-                .map(|after| whole_cluster::addition(seen, &after, &secrets)),
+                .map(|node| whole_cluster::new_node(snapshot, node.id.0, &node.name, &secrets)),
+            Role::Remote => remote::with_connection(&snapshot.cib, &joiner.name, from)
+                .map(|after| whole_cluster::addition(snapshot, &after, &secrets)),
         };
         predicted.map_err(|why| obstacle = Some(why)).ok()
     });

@@ -10,7 +10,7 @@ use member::nodes::Node;
 use member::sbd::Settings;
 use member::{Answer, Error, Host, Question};
 use plans::jobs::Watch;
-use plans::jobs::turns::{self, Hindrance};
+use plans::jobs::turns::{self, TurnRefusal};
 use programs::Program;
 
 use crate::machine::{self, TOOL};
@@ -121,18 +121,18 @@ fn attempt(job: JobId, step: &HostStep) -> Result<Attempt, Error> {
             let mut watch = watch()?;
             let is_forced = matches!(step, HostStep::DrainByForce(_));
             let drain = if is_forced { turns::drain_by_force } else { turns::drain_for_job };
-            match drain(&watch.seen, name, &job.to_string()) {
+            match drain(&watch.snapshot, name, &job.to_string()) {
                 Ok(None) => Attempt::DONE,
                 Ok(Some(cib)) => {
                     write(&mut watch, &cib)?;
                     Attempt::Busy(format!("{name} stops its resources"))
                 }
-                Err(hindrance) => hindered(name, hindrance),
+                Err(refusal) => refused_turn(name, refusal),
             }
         }
         HostStep::EndTurn => {
             let mut watch = watch()?;
-            let cib = turns::end_for_job(&watch.seen, &job.to_string());
+            let cib = turns::end_for_job(&watch.snapshot, &job.to_string());
             write(&mut watch, &cib)?
         }
         HostStep::AwaitOnline(node) if is_online(node) => Attempt::DONE,
@@ -168,11 +168,11 @@ fn not_yet(error: plans::Error) -> Error {
 /// partitions that have just merged are idle only after the join.
 fn watch() -> Result<Watch, Error> {
     let mut watch = Watch::open(&CibLocation::local()).map_err(not_yet)?;
-    if watch.seen.idle_for.is_none() {
+    if watch.snapshot.idle_for.is_none() {
         watch.until_idle(IDLE_WAIT_S, &mut |_| {}).map_err(not_yet)?;
     }
-    if !watch.seen.can_decide() {
-        let what = watch.seen.activity();
+    if !watch.snapshot.can_decide() {
+        let what = watch.snapshot.activity();
         return Err(Error::NotYet(format!("the cluster waits for {what}; see `quorate status`")));
     }
     Ok(watch)
@@ -191,20 +191,20 @@ fn turn_for(
     then: fn(&mut Watch, &xml::Element) -> Result<Attempt, Error>,
 ) -> Result<Attempt, Error> {
     let (mut watch, name) = (watch()?, &node.name);
-    match turns::take_for_job(&watch.seen, name, &job.to_string(), absence) {
+    match turns::take_for_job(&watch.snapshot, name, &job.to_string(), absence) {
         // The restart would start a Pacemaker that an administrator has stopped.
-        Ok(_) if absence == Absence::Restart && !turns::is_online(&watch.seen, name) => {
+        Ok(_) if absence == Absence::Restart && !turns::is_online(&watch.snapshot, name) => {
             Ok(Attempt::NotYet(format!("Pacemaker is not online on {name}; see `quorate status`")))
         }
         Ok(cib) => then(&mut watch, &cib),
-        Err(hindrance) => Ok(hindered(name, hindrance)),
+        Err(refusal) => Ok(refused_turn(name, refusal)),
     }
 }
 
-fn hindered(node: &str, hindrance: Hindrance) -> Attempt {
-    match hindrance {
-        Hindrance::Busy(why) => Attempt::Busy(why),
-        Hindrance::Needed(why) => {
+fn refused_turn(node: &str, refusal: TurnRefusal) -> Attempt {
+    match refusal {
+        TurnRefusal::Busy(why) => Attempt::Busy(why),
+        TurnRefusal::Needed(why) => {
             Attempt::NotYet(format!("the cluster cannot do without {node} now. {why}"))
         }
     }
@@ -216,7 +216,7 @@ fn forget(name: &str) -> Result<(), Error> {
     let mut watch = Watch::open(&CibLocation::local()).map_err(not_yet)?;
     watch.until_idle(IDLE_WAIT_S, &mut |_| {}).map_err(not_yet)?;
     watch
-        .seen
+        .snapshot
         .model
         .node(name)
         .map_or(Ok(()), |_| Err(Error::NotYet("the DC has added it again".into())))

@@ -46,7 +46,7 @@ pub(crate) fn drains(job: &Job) -> Vec<(&str, Summary)> {
     }));
     // Without Pacemaker, no resource moves.
     let watch = (!nodes.is_empty()).then(|| Watch::open(&CibLocation::local()).ok()).flatten();
-    let predict = |node| Some((node, turns::plan_of_drain(&watch.as_ref()?.seen, node)?));
+    let predict = |node| Some((node, turns::plan_of_drain(&watch.as_ref()?.snapshot, node)?));
     nodes.into_iter().filter_map(predict).collect()
 }
 

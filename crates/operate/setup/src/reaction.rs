@@ -9,7 +9,7 @@ use forecast::harm::Harm;
 use member::Error;
 use plans::comparison::{Comparison, Reader};
 use plans::jobs::Watch;
-use plans::{Prediction, Seen, refusal};
+use plans::{ClusterSnapshot, Prediction, refusal};
 
 use crate::message::Report;
 use crate::plan::summary_lines;
@@ -31,15 +31,18 @@ pub(crate) struct Reaction {
 }
 
 impl Reaction {
-    pub fn predict(predict: impl FnOnce(&Seen) -> Option<Prediction>) -> Reaction {
+    pub fn predict(predict: impl FnOnce(&ClusterSnapshot) -> Option<Prediction>) -> Reaction {
         let watch = Watch::open(&CibLocation::local());
-        watch.map(|it| Reaction::of(&it.seen, predict)).unwrap_or_default()
+        watch.map(|it| Reaction::of(&it.snapshot, predict)).unwrap_or_default()
     }
 
     /// Without a DC, the status may be incomplete. A harm that it shows still counts.
-    fn of(seen: &Seen, predict: impl FnOnce(&Seen) -> Option<Prediction>) -> Reaction {
-        let Some(predicted) = predict(seen) else { return Reaction::default() };
-        let (harms, has_dc) = (predicted.harms.clone(), seen.model.status.dc.is_some());
+    fn of(
+        snapshot: &ClusterSnapshot,
+        predict: impl FnOnce(&ClusterSnapshot) -> Option<Prediction>,
+    ) -> Reaction {
+        let Some(predicted) = predict(snapshot) else { return Reaction::default() };
+        let (harms, has_dc) = (predicted.harms.clone(), snapshot.model.status.dc.is_some());
         Reaction { harms, expected: has_dc.then(|| Box::new(predicted)) }
     }
 
@@ -165,27 +168,32 @@ mod tests {
     /// As with sbd, which begins to run only during its job.
     #[test]
     fn a_fencing_is_refused_even_if_the_device_cannot_do_it_yet() {
-        let seen = Seen::new(cib(false), None, &Default::default());
+        let snapshot = ClusterSnapshot::new(cib(false), None, &Default::default());
         let mut after = cib(true);
         let list = "<instance_attributes id='i'><nvpair id='l' name='pcmk_host_list' value='n2'/>\
                     </instance_attributes>";
         let resources = after.at_mut(&["configuration", "resources"]).unwrap();
         resources.child_with_id_mut("primitive", "power").unwrap().push(xml::parse(list).unwrap());
         let predicted =
-            plans::prediction::whole_cluster::addition(&seen, &after, &Default::default());
+            plans::prediction::whole_cluster::addition(&snapshot, &after, &Default::default());
         assert_eq!(predicted.forecast.end.not_fenced.len(), 1);
         assert!(predicted.harms.contains(&Harm::Fencing("n1".into())), "{:?}", predicted.harms);
     }
 
     #[test]
     fn a_fencing_is_refused_during_an_election_too() {
-        let seen = Seen::new(cib(false), None, &Default::default());
-        assert_eq!(seen.model.status.dc, None);
-        let enable = |seen: &Seen| {
-            Some(plans::prediction::whole_cluster::addition(seen, &cib(true), &Default::default()))
+        let snapshot = ClusterSnapshot::new(cib(false), None, &Default::default());
+        assert_eq!(snapshot.model.status.dc, None);
+        let enable = |snapshot: &ClusterSnapshot| {
+            Some(plans::prediction::whole_cluster::addition(
+                snapshot,
+                &cib(true),
+                &Default::default(),
+            ))
         };
-        let refusal = Reaction::of(&seen, enable).permitted(Force::No).err().expect("a refusal");
+        let refusal =
+            Reaction::of(&snapshot, enable).permitted(Force::No).err().expect("a refusal");
         assert!(refusal.to_string().contains("would fence n1"), "{refusal}");
-        assert!(Reaction::of(&seen, enable).permitted(Force::Yes).unwrap().expected.is_none());
+        assert!(Reaction::of(&snapshot, enable).permitted(Force::Yes).unwrap().expected.is_none());
     }
 }

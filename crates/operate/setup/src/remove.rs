@@ -176,11 +176,11 @@ fn leaving(
     if !force {
         return Leaving::Running(node);
     }
-    if let Ok(Watch { seen, .. }) = Watch::open(&CibLocation::local()) {
-        if turns::can_drain_by_force(&seen, &node.name) {
+    if let Ok(Watch { snapshot, .. }) = Watch::open(&CibLocation::local()) {
+        if turns::can_drain_by_force(&snapshot, &node.name) {
             return Leaving::RunningForced(node);
         }
-        for id in turns::unmanaged_on(&seen, &node.name) {
+        for id in turns::unmanaged_on(&snapshot, &node.name) {
             report(Progress::Warning(&format!(
                 "{id} is unmanaged or in maintenance, and keeps running on {}. Stop it there before \
                  the cluster manages it again",
@@ -257,7 +257,7 @@ fn steps(cluster: &Cluster, named: &[Node], force: bool) -> Result<Vec<Parts>, E
     // Without Pacemaker, no resource starts.
     if let Ok(watch) = Watch::open(&CibLocation::local())
         && let Some(why) = (listed.iter().filter(|it| named.contains(&it.id)))
-            .find_map(|it| turns::removal_obstacle(&watch.seen, &it.name))
+            .find_map(|it| turns::removal_obstacle(&watch.snapshot, &it.name))
     {
         return Err(Error::NotYet(format!("nothing was changed. {}", why.trim_end_matches('.'))));
     }

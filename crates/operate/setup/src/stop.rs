@@ -13,7 +13,7 @@ use member::nodes::{Node, names};
 use member::published::Published;
 use member::stop::{Request, State};
 use member::{Answer, Cluster, Error, Question};
-use plans::Seen;
+use plans::ClusterSnapshot;
 use plans::prediction::whole_cluster;
 use programs::wait;
 
@@ -50,12 +50,12 @@ impl Stop {
         }
         cluster.require_this_release()?;
         let answers = cluster.ask(&running, &Question::Stop(Request::Check), REPLY_TIMEOUT)?;
-        let hindrances = Vec::from_iter(states(answers).into_iter().filter_map(|it| match it {
+        let obstacles = Vec::from_iter(states(answers).into_iter().filter_map(|it| match it {
             (node, State::Failed(why)) => Some(format!("{}: {why}", node.name)),
             _ => None,
         }));
-        if !hindrances.is_empty() {
-            return Err(format!("nothing was stopped. {}", hindrances.join(". ")).into());
+        if !obstacles.is_empty() {
+            return Err(format!("nothing was stopped. {}", obstacles.join(". ")).into());
         }
         if force == Force::No {
             let check = || match unfinished_work(&absent) {
@@ -66,8 +66,9 @@ impl Stop {
             };
             wait::until(JOB_TIMEOUT, POLL_INTERVAL, check).flatten()?;
         }
-        let predict =
-            |seen: &Seen| whole_cluster::stop(seen, &admin::secrets::of(&[&seen.cib])).ok();
+        let predict = |snapshot: &ClusterSnapshot| {
+            whole_cluster::stop(snapshot, &admin::secrets::of(&[&snapshot.cib])).ok()
+        };
         let reaction = Reaction::predict(predict).permitted(force)?;
         Ok(Stop { cluster, reaction, running, absent })
     }

@@ -28,7 +28,7 @@ use watchdog::Watchdog;
 
 /// Whether a node can be fenced. A better answer sorts later.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Verdict {
+pub enum Fenceability {
     /// The configuration has no means to fence it.
     #[default]
     No,
@@ -39,10 +39,10 @@ pub enum Verdict {
     Yes,
 }
 
-impl Verdict {
+impl Fenceability {
     /// Whether fencing the node may succeed now.
     pub fn is_possible(self) -> bool {
-        self >= Verdict::Unknown
+        self >= Fenceability::Unknown
     }
 }
 
@@ -99,16 +99,16 @@ pub enum Effect {
 }
 
 impl Means {
-    pub fn verdict(&self) -> Verdict {
+    pub fn verdict(&self) -> Fenceability {
         match self.effect {
             Ok(Effect::Device { lists_node: true, .. } | Effect::Watchdog { sbd_runs: true }) => {
-                Verdict::Yes
+                Fenceability::Yes
             }
-            Ok(_) => Verdict::Unknown,
+            Ok(_) => Fenceability::Unknown,
             Err(Obstacle::UsersOffline | Obstacle::Unreachable | Obstacle::Failed) => {
-                Verdict::NotNow
+                Fenceability::NotNow
             }
-            Err(_) => Verdict::No,
+            Err(_) => Fenceability::No,
         }
     }
 }
@@ -122,7 +122,7 @@ pub struct Attempt {
 }
 
 impl Attempt {
-    pub fn verdict(&self) -> Verdict {
+    pub fn verdict(&self) -> Fenceability {
         self.means.iter().map(Means::verdict).min().unwrap_or_default()
     }
 }
@@ -135,7 +135,7 @@ pub struct NodeCoverage {
 }
 
 impl NodeCoverage {
-    pub fn verdict(&self) -> Verdict {
+    pub fn verdict(&self) -> Fenceability {
         self.attempts.iter().map(Attempt::verdict).max().unwrap_or_default()
     }
 

@@ -16,7 +16,7 @@ use xml::Element;
 
 use crate::model::time::Time;
 pub use answer::{NodeReadiness, ReadyState};
-pub use report::{Device, Fencing, Host, Note, Report, Survey, Unit, UnitLimits, Verdict};
+pub use report::{CheckResult, Device, Fencing, Host, Note, Report, Survey, Unit, UnitLimits};
 
 /// An older report no longer shows that a node is ready.
 const AGE_MAX_S: u64 = 900;
@@ -82,7 +82,7 @@ impl Readiness {
         let notes =
             self.hosts.values_mut().flat_map(|it| it.found.resources.values_mut().flatten());
         let is_gone = |word: &str| old.contains_key(word) && !new.contains_key(word);
-        for note in notes.filter(|it| it.verdict == Verdict::Unchecked) {
+        for note in notes.filter(|it| it.verdict == CheckResult::Unchecked) {
             if note.text.split([' ', ',']).any(is_gone) {
                 note.text = "what it needs from another resource".into();
             }
@@ -100,7 +100,9 @@ impl Readiness {
         for id in self.hosts.remove(node).into_iter().flat_map(|it| it.found.files.into_keys()) {
             for Report { found, .. } in self.hosts.values_mut() {
                 if let Some(notes) = found.files.remove(&id).and(found.resources.get_mut(&id)) {
-                    notes.push(Verdict::Unchecked.note("whether its files are equal on all nodes"));
+                    notes.push(
+                        CheckResult::Unchecked.note("whether its files are equal on all nodes"),
+                    );
                 }
             }
         }
@@ -126,11 +128,11 @@ impl Device {
     pub fn answers(&self, node: &str, now: i64) -> impl Iterator<Item = (&str, NodeReadiness)> {
         self.targets.iter().map(move |(target, note)| {
             let (state, reason) = match note.verdict {
-                Verdict::Passed if self.asked_at.abs_diff(now) > DEVICE_AGE_MAX_S => {
+                CheckResult::Passed if self.asked_at.abs_diff(now) > DEVICE_AGE_MAX_S => {
                     (ReadyState::Unknown, Some(TOO_OLD.into()))
                 }
-                Verdict::Passed => (ReadyState::Ready, None),
-                Verdict::Unchecked => {
+                CheckResult::Passed => (ReadyState::Ready, None),
+                CheckResult::Unchecked => {
                     (ReadyState::Unknown, Some(format!("not checked: {}", note.text)))
                 }
                 _ => (ReadyState::NotReady, Some(note.text.clone())),
@@ -187,7 +189,7 @@ impl<'a> Judge<'a> {
                     .any(|(node, _, notes)| self.role(id, node).is_some() && notes.contains(note));
         match note.verdict {
             _ if is_confirmed => Some(note.clone()),
-            Verdict::Fails => Some(note.clone().unconfirmed()),
+            CheckResult::Fails => Some(note.clone().unconfirmed()),
             _ => None,
         }
     }
@@ -205,11 +207,12 @@ impl<'a> Judge<'a> {
             let (node, correct) = all.iter().rev().max_by_key(rank)?;
             if self.role(id, node).is_none() && !self.placement.of(id).is_empty() {
                 return Some(
-                    Verdict::Unchecked.note(format!("{path}, which the active node has not read")),
+                    CheckResult::Unchecked
+                        .note(format!("{path}, which the active node has not read")),
                 );
             }
             (*correct != digest)
-                .then(|| Verdict::Fails.note(format!("{path} differs from that on {node}")))
+                .then(|| CheckResult::Fails.note(format!("{path} differs from that on {node}")))
         };
         own.files.get(id).into_iter().flatten().filter_map(compare).collect()
     }
@@ -232,7 +235,7 @@ impl<'a> Judge<'a> {
         };
         let mut notes: Vec<Note> = notes.iter().filter_map(|it| self.confirm(id, it)).collect();
         notes.extend(self.differences(id, found));
-        match (joined(&notes, Verdict::Fails), joined(&notes, Verdict::Unchecked)) {
+        match (joined(&notes, CheckResult::Fails), joined(&notes, CheckResult::Unchecked)) {
             (Some(why), _) => answer(ReadyState::NotReady, Some(&why)),
             _ if at.abs_diff(self.now) > AGE_MAX_S || self.all.late.iter().any(|it| it == node) => {
                 unknown(TOO_OLD)
@@ -250,7 +253,7 @@ impl<'a> Judge<'a> {
                 let answer = self.answer(id, node);
                 if let (ReadyState::NotReady, Some(why)) = (answer.state, answer.reason) {
                     let mut confirmed = notes.iter().filter_map(|it| self.confirm(id, it));
-                    let fails_to_start = confirmed.any(|it| it.verdict == Verdict::Fails);
+                    let fails_to_start = confirmed.any(|it| it.verdict == CheckResult::Fails);
                     found.push(Unready {
                         resource: id.clone(),
                         node: node.into(),
@@ -277,7 +280,7 @@ impl<'a> Judge<'a> {
 }
 
 /// The texts of the notes that have this verdict.
-pub fn joined(notes: &[Note], verdict: Verdict) -> Option<String> {
+pub fn joined(notes: &[Note], verdict: CheckResult) -> Option<String> {
     let texts = notes.iter().filter(|it| it.verdict == verdict).map(|it| it.text.as_str());
     Some(Vec::from_iter(texts).join("; ")).filter(|it| !it.is_empty())
 }

@@ -48,10 +48,10 @@ fn reports(letters: &str) -> Readiness {
     let report = |(node, letter): (char, char)| {
         let note = match letter {
             'f' | 'g' => {
-                Some(Note { is_guess: letter == 'g', ..Verdict::Fails.note("no user shop") })
+                Some(Note { is_guess: letter == 'g', ..CheckResult::Fails.note("no user shop") })
             }
-            'u' => Some(Verdict::Unchecked.note("/srv")),
-            'r' => Some(Verdict::Risk.note("enabled")),
+            'u' => Some(CheckResult::Unchecked.note("/srv")),
+            'r' => Some(CheckResult::Risk.note("enabled")),
             's' => return None,
             _ => None,
         };
@@ -73,7 +73,7 @@ fn listed(view: &View) -> Vec<(Kind, Level)> {
     problems(Some(view), &Observed::default()).iter().map(|it| (it.kind, it.level)).collect()
 }
 
-fn loss_of_a(view: &View) -> survival::Verdict {
+fn loss_of_a(view: &View) -> survival::FailureOutcome {
     let input = Input { now: NOW, ..Input::default() };
     let facts = Facts { voters: None, readiness: view.readiness.clone() };
     Baseline::new(&view.cib, input, facts).simulate(|it| it.try_set(&["a".into()]))
@@ -123,8 +123,10 @@ fn a_cluster_that_repeats_a_failed_start_does_not_reach_the_ready_node() {
 #[test]
 fn a_node_cannot_be_fenced_if_no_peer_reaches_the_device() {
     for (nodes, is_fenceable) in [("b", true), ("bc", false)] {
-        let device =
-            Device { asked_at: NOW, targets: [("a".into(), Verdict::Fails.note("login"))].into() };
+        let device = Device {
+            asked_at: NOW,
+            targets: [("a".into(), CheckResult::Fails.note("login"))].into(),
+        };
         let report = Report { at: NOW, answers: 0, found: Fencing::from([("pdu".into(), device)]) };
         let fencing = nodes.chars().map(|it| (it.into(), report.clone())).collect();
         let view = view(Readiness { fencing, ..reports("ppp") }, USUAL);
@@ -137,9 +139,9 @@ fn a_node_cannot_be_fenced_if_no_peer_reaches_the_device() {
 #[test]
 fn an_old_success_of_a_device_is_unknown_and_an_old_failure_stays() {
     for (age, verdict, state) in [
-        (4200, Verdict::Passed, ReadyState::Ready),
-        (7300, Verdict::Passed, ReadyState::Unknown),
-        (7300, Verdict::Fails, ReadyState::NotReady),
+        (4200, CheckResult::Passed, ReadyState::Ready),
+        (7300, CheckResult::Passed, ReadyState::Unknown),
+        (7300, CheckResult::Fails, ReadyState::NotReady),
     ] {
         let device = Device { asked_at: NOW, targets: [("a".into(), verdict.note(""))].into() };
         assert_eq!(Vec::from_iter(device.answers("b", NOW + age).map(|it| it.1.state)), [state]);
@@ -166,7 +168,8 @@ fn a_device_that_has_answered_since_its_failure_counts_again() {
     let input = Input { now: NOW, ..Input::default() };
     let cib = settle(&cib.into(), SettleOptions { input, op_fail, stop_when_placed: false }).cib;
     for (asked_at, unfenceable) in [(NOW - 1, 3), (NOW + 1, 0)] {
-        let device = Device { asked_at, targets: [("a".into(), Verdict::Passed.note(""))].into() };
+        let device =
+            Device { asked_at, targets: [("a".into(), CheckResult::Passed.note(""))].into() };
         let report = Report { at: NOW, answers: 0, found: Fencing::from([("pdu".into(), device)]) };
         let fencing = ["a", "b"].map(|it| (it.into(), report.clone())).into();
         let readiness = Readiness { fencing, ..Readiness::default() }.into();
@@ -189,10 +192,10 @@ fn a_reason_does_not_name_a_resource_that_acls_hide() {
     let cib = view(Readiness::default(), USUAL).cib;
     let readable = xml::parse(&cib.to_text().replace("pdu", "other")).unwrap();
     let mut all = reports("p");
-    let notes = vec![Verdict::Unchecked.note("what it needs from pdu, which is not mounted")];
+    let notes = vec![CheckResult::Unchecked.note("what it needs from pdu, which is not mounted")];
     all.hosts.get_mut("a").unwrap().found.resources.insert("web".into(), notes);
     let left = all.valid_for(&cib, &readable).hosts["a"].found.resources["web"].clone();
-    assert_eq!(left, [Verdict::Unchecked.note("what it needs from another resource")]);
+    assert_eq!(left, [CheckResult::Unchecked.note("what it needs from another resource")]);
 }
 
 #[test]

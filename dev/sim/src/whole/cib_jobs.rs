@@ -22,7 +22,7 @@ use std::collections::BTreeMap;
 use base::Time;
 use pacemaker::pacemakerd::core::Input;
 use plans::jobs::takeover;
-use plans::jobs::turns::Here;
+use plans::jobs::turns::DecidingHost;
 use plans::jobs::unit_tasks::Action;
 use plans::service::group_of;
 use rand::RngExt;
@@ -86,19 +86,19 @@ impl CibJobs {
         self.terminals.push(Terminal::new(cluster, at, self.last_pid, command));
     }
 
-    fn here(&self, cluster: &Cluster, at: usize) -> Here {
+    fn here(&self, cluster: &Cluster, at: usize) -> DecidingHost {
         let node = cluster.hosts[at].name.clone();
         let turn = cluster.hosts[at].document().and_then(turn_of).filter(|it| it.node == node);
         let is_command_gone = matches!(turn.map(|it| it.holder), Some(Holder::Command { process, .. })
             if self.terminals.iter().all(|it| it.pid != process.pid));
-        Here { node, boot: self.resets.get(&at).unwrap_or(&0).to_string(), is_command_gone }
+        DecidingHost { node, boot: self.resets.get(&at).unwrap_or(&0).to_string(), is_command_gone }
     }
 
     /// Whether a command was lost after it had announced a reboot, and before it requested it.
     fn is_reboot_omitted(&self, cluster: &Cluster) -> bool {
         cluster.all().filter(|at| !self.rebooting.contains(at)).any(|at| {
             let Some(turn) = cluster.hosts[at].document().and_then(turn_of) else { return false };
-            let Here { boot, is_command_gone, .. } = self.here(cluster, at);
+            let DecidingHost { boot, is_command_gone, .. } = self.here(cluster, at);
             is_command_gone && turn.stage == Stage::Rebooting { boot }
         })
     }
@@ -141,17 +141,17 @@ impl CibJobs {
             self.finishers.remove(&at);
             return;
         }
-        let Some(seen) = watch.update(cluster) else { return };
-        self.rules.check_progress(cluster, at, seen);
-        if let Some((action, step)) = service::task(seen, &here.node) {
+        let Some(snapshot) = watch.update(cluster) else { return };
+        self.rules.check_progress(cluster, at, snapshot);
+        if let Some((action, step)) = service::task(snapshot, &here.node) {
             self.last_task = Some((action, cluster.runs(at, service::ADDED_UNIT)));
             return watch.perform(cluster, step);
         }
-        let step = takeover::due(seen, &here);
+        let step = takeover::due(snapshot, &here);
         *due_since = step.as_ref().map(|_| due_since.unwrap_or(now));
-        let is_due = due_since.is_some_and(|it| now.since(it) >= takeover::delay(seen, &here));
+        let is_due = due_since.is_some_and(|it| now.since(it) >= takeover::delay(snapshot, &here));
         if let Some(step) = step.filter(|_| is_due) {
-            self.rules.on_step(cluster, at, seen, &step);
+            self.rules.on_step(cluster, at, snapshot, &step);
             watch.perform(cluster, step);
         }
     }

@@ -6,7 +6,7 @@ use cib::{CibVersion, merge};
 use pacemaker::controld::fsm::State;
 use plans::jobs::Step;
 use plans::jobs::ages::Ages;
-use plans::{Effect, Seen};
+use plans::{ClusterSnapshot, Effect};
 use xml::Element;
 
 use super::cluster::{Cluster, Event};
@@ -27,7 +27,7 @@ pub(super) struct Watch {
     pub at: usize,
     idle: Idle,
     pub ages: Ages,
-    seen: Option<(Time, Seen)>,
+    snapshot: Option<(Time, ClusterSnapshot)>,
     write: Option<Write>,
 }
 
@@ -53,39 +53,42 @@ fn ask_dc(cluster: &Cluster, at: usize) -> DcState {
 impl Watch {
     pub fn new(cluster: &Cluster, at: usize) -> Watch {
         let ages = cluster.machines[at].ages.clone();
-        Watch { at, idle: Idle::default(), ages, seen: None, write: None }
+        Watch { at, idle: Idle::default(), ages, snapshot: None, write: None }
     }
 
     /// `None` if Pacemaker does not respond on the node, and until [`reply`](Self::reply) has ended
     /// a write.
-    pub fn update(&mut self, cluster: &mut Cluster) -> Option<&Seen> {
+    pub fn update(&mut self, cluster: &mut Cluster) -> Option<&ClusterSnapshot> {
         let (at, now) = (self.at, cluster.now());
         if !cluster.responds(at) || self.write.is_some() {
-            self.seen = None;
+            self.snapshot = None;
             return None;
         }
         let host = &cluster.hosts[at];
         let ms = host.clock.at(now).unix_seconds * 1000 + (now.as_millis() % 1000).cast_signed();
         let (wall, version) = (status::model::Time::from_ms(ms), CibVersion::of(host.document()?));
-        let is_current = |it: &(Time, Seen)| {
+        let is_current = |it: &(Time, ClusterSnapshot)| {
             CibVersion::of(&it.1.cib) == version && now.since(it.0) < seconds(5)
         };
-        if !self.seen.as_ref().is_some_and(is_current) {
+        if !self.snapshot.as_ref().is_some_and(is_current) {
             let (name, cib) = (host.name.clone(), host.document()?.clone());
-            let seen = Seen::at(&name, wall, cib, voters(cluster, at), &Default::default());
-            self.seen = Some((now, seen));
+            let snapshot =
+                ClusterSnapshot::at(&name, wall, cib, voters(cluster, at), &Default::default());
+            self.snapshot = Some((now, snapshot));
         }
-        let (_, seen) = self.seen.as_mut()?;
-        seen.now = wall;
-        seen.observe(&mut self.idle, now, ask_dc(cluster, at));
-        seen.observe_ages(&mut self.ages, now);
-        Some(seen)
+        let (_, snapshot) = self.snapshot.as_mut()?;
+        snapshot.now = wall;
+        snapshot.observe(&mut self.idle, now, ask_dc(cluster, at));
+        snapshot.observe_ages(&mut self.ages, now);
+        Some(snapshot)
     }
 
     /// Sends a change of the CIB that `update` has returned.
     pub fn perform(&mut self, cluster: &mut Cluster, step: Step) {
-        let (Step::Change(requests, cib), Some((_, seen))) = (step, &self.seen) else { return };
-        let Some(patch) = merge::patch(&seen.cib, &portable(cib)) else { return };
+        let (Step::Change(requests, cib), Some((_, snapshot))) = (step, &self.snapshot) else {
+            return;
+        };
+        let Some(patch) = merge::patch(&snapshot.cib, &portable(cib)) else { return };
         cluster.events.push((self.at, Event::JobActs));
         let client = cluster.with_host(self.at, |host, env| admin::patch(host, env, patch));
         self.write = Some(Write { client, sent: cluster.now(), requests });

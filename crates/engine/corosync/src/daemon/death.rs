@@ -50,11 +50,11 @@ impl Reporter {
         transport: &Transport,
         feeds_watchdog: bool,
     ) {
-        let before = self.core.hindrance();
+        let before = self.core.why_disabled();
         self.core.check(now, engine, ring, feeds_watchdog || paths::SBD_PID.path().exists());
-        let hindrance = self.core.hindrance();
-        if hindrance != before {
-            match hindrance {
+        let why_disabled = self.core.why_disabled();
+        if why_disabled != before {
+            match why_disabled {
                 Some(why) => base::info!(
                     sub: "MAIN",
                     "If this engine dies, its peers will wait for the timeouts: {why}"
@@ -62,7 +62,7 @@ impl Reporter {
                 None => base::info!(sub: "MAIN", "If this engine dies, this host will report it"),
             }
         }
-        if hindrance.is_some() && self.routes.is_none() {
+        if why_disabled.is_some() && self.routes.is_none() {
             return;
         }
         let routes = self.core.recipients().flat_map(|node| transport.routes(node)).collect();

@@ -20,7 +20,7 @@ type Sessions<'a> = [(Id, &'a mut Session)];
 
 /// Why no new ring would get the vote.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub enum Hindrance {
+pub enum VoteBlocker {
     /// With the system's error, if that is known.
     Disk(Option<String>),
     /// The ids of two nodes whose reports contradict each other, or twice that of a node without one.
@@ -29,20 +29,20 @@ pub enum Hindrance {
     NeverWhole,
 }
 
-impl fmt::Display for Hindrance {
+impl fmt::Display for VoteBlocker {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Hindrance::Disk(None) => write!(f, "it cannot write to its disk"),
-            Hindrance::Disk(Some(error)) => write!(f, "it cannot write to its disk: {error}"),
-            Hindrance::Disagreement(one, other) if one == other => {
+            VoteBlocker::Disk(None) => write!(f, "it cannot write to its disk"),
+            VoteBlocker::Disk(Some(error)) => write!(f, "it cannot write to its disk: {error}"),
+            VoteBlocker::Disagreement(one, other) if one == other => {
                 write!(f, "the node with the id {one} does not report its membership")
             }
-            Hindrance::Disagreement(one, other) => write!(
+            VoteBlocker::Disagreement(one, other) => write!(
                 f,
                 "the nodes with the ids {one} and {other} report different node lists or rings; \
                  compare their corosync.conf"
             ),
-            Hindrance::NeverWhole => {
+            VoteBlocker::NeverWhole => {
                 write!(f, "all nodes must first be connected at the same time")
             }
         }
@@ -58,7 +58,7 @@ pub(super) struct Record {
     next_store: Time,
     has_failed_store: bool,
     /// What the reports lack, and from when that is more than a change in progress.
-    stall: Option<(Hindrance, Time)>,
+    stall: Option<(VoteBlocker, Time)>,
     pub last_closed: Time,
     /// When to decide again.
     pub deadline: Option<Time>,
@@ -69,9 +69,9 @@ impl Record {
         self.lease.is_none() && self.storing.is_none()
     }
 
-    pub fn hindrance(&self, now: Time) -> Option<Hindrance> {
+    pub fn hindrance(&self, now: Time) -> Option<VoteBlocker> {
         let stall = self.stall.as_ref().filter(|(_, from)| *from <= now).map(|it| it.0.clone());
-        stall.or(self.has_failed_store.then_some(Hindrance::Disk(None)))
+        stall.or(self.has_failed_store.then_some(VoteBlocker::Disk(None)))
     }
 
     pub fn on_stored(&mut self, now: Time, is_stored: bool) {
@@ -94,9 +94,10 @@ impl Record {
         let (ignored, reports): (Vec<Report>, _) =
             all.into_iter().partition(|it| removed.contains(&it.node));
         let conflict = choice::conflict(algorithm, &reports);
-        let stall = conflict.map(|(one, other)| Hindrance::Disagreement(one, other));
+        let stall = conflict.map(|(one, other)| VoteBlocker::Disagreement(one, other));
         let is_new = lease.is_some_and(|it| it.members.is_empty());
-        self.stall = stall.or(is_new.then_some(Hindrance::NeverWhole)).map(|it| (it, stalled_from));
+        self.stall =
+            stall.or(is_new.then_some(VoteBlocker::NeverWhole)).map(|it| (it, stalled_from));
         if conflict.is_some() || self.storing.is_some() {
             return;
         }

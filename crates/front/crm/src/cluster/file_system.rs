@@ -207,7 +207,7 @@ fn open(location: &CibLocation) -> Result<Cluster, String> {
 fn check_fencing(cluster: &Cluster) -> Result<(), String> {
     let coverage = coverage(&cluster.view, &Known::default());
     let is_covered = |node: &&status::coverage::NodeCoverage| {
-        coverage.is_enabled && node.verdict() != status::coverage::Verdict::No
+        coverage.is_enabled && node.verdict() != status::coverage::Fenceability::No
     };
     coverage.nodes.iter().find(|node| !is_covered(node)).map_or(Ok(()), |node| {
         Err(format!(

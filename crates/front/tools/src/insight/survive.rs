@@ -10,7 +10,7 @@ use base::CrmExit;
 use cli::{Command, Parsed, flag, value};
 use ecow::EcoString;
 use forecast::json::survival_json;
-use forecast::survival::{Baseline, Verdict};
+use forecast::survival::{Baseline, FailureOutcome};
 use scheduler::explain::list;
 
 use super::{State, common_options};
@@ -92,9 +92,9 @@ fn try_all(
     sets: &[Vec<EcoString>],
     threads: usize,
     quiet: bool,
-) -> Vec<Verdict> {
+) -> Vec<FailureOutcome> {
     let next = AtomicUsize::new(0);
-    let verdicts: Mutex<Vec<(usize, Verdict)>> = Mutex::new(Vec::new());
+    let verdicts: Mutex<Vec<(usize, FailureOutcome)>> = Mutex::new(Vec::new());
     let progress = Progress::new(sets.len(), quiet);
     std::thread::scope(|scope| {
         for _ in 0..threads.min(sets.len()) {
@@ -155,7 +155,7 @@ fn to_strings(names: &[EcoString]) -> Vec<String> {
     names.iter().map(ToString::to_string).collect()
 }
 
-fn as_text(baseline: &Baseline, verdicts: &[Verdict], detail: bool) -> String {
+fn as_text(baseline: &Baseline, verdicts: &[FailureOutcome], detail: bool) -> String {
     let mut lines: Vec<String> = baseline.notes.clone();
     let running = baseline.placement.0.values().filter(|places| !places.is_empty()).count();
     lines.push(format!(
@@ -183,7 +183,7 @@ fn as_text(baseline: &Baseline, verdicts: &[Verdict], detail: bool) -> String {
     for verdict in verdicts {
         verdict_lines(baseline, verdict, detail, &mut lines);
     }
-    let bad: Vec<&Verdict> = verdicts.iter().filter(|v| !v.is_survived()).collect();
+    let bad: Vec<&FailureOutcome> = verdicts.iter().filter(|v| !v.is_survived()).collect();
     lines.push(String::new());
     if verdicts.is_empty() {
         lines.push("No failure can be simulated: no node would remain.".into());
@@ -231,7 +231,12 @@ const WORST_SHOWN: usize = 10;
 /// How many lost resources are named per reason, unless details are requested.
 const LOSSES_SHOWN: usize = 5;
 
-fn verdict_lines(baseline: &Baseline, verdict: &Verdict, detail: bool, lines: &mut Vec<String>) {
+fn verdict_lines(
+    baseline: &Baseline,
+    verdict: &FailureOutcome,
+    detail: bool,
+    lines: &mut Vec<String>,
+) {
     let failed = list(&to_strings(&verdict.failed));
     let mut facts = Vec::new();
     if !verdict.quorate && baseline.quorate {
@@ -302,7 +307,7 @@ mod tests {
     use super::*;
 
     /// A cluster of two nodes, and the loss of its first node, which it survives.
-    fn survived_failure() -> (Baseline, Verdict) {
+    fn survived_failure() -> (Baseline, FailureOutcome) {
         let online = "in_ccm='true' crmd='online' join='member' expected='member'";
         let cib = format!(
             "<cib validate-with='pacemaker-3.9' have-quorum='1'><configuration><crm_config/><nodes>\

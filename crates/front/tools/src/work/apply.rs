@@ -8,7 +8,7 @@ use cli::{Command, Parsed, flag, operand, value};
 use plans::commit::Written;
 use plans::comparison::{Comparison, Reader};
 use plans::jobs::Watch;
-use plans::jobs::trial::{self, Limits, Verdict};
+use plans::jobs::trial::{self, Limits, TrialOutcome};
 use plans::{ChangeNumber, Local, NotRunning, Op, Plan, Proposal, declared};
 use serde::Serialize;
 use serde_json::json;
@@ -223,32 +223,33 @@ fn follow(
     let waiting = &mut |what: &str| console.waiting(what);
     let verdict = match proposal.trial {
         Some(_) => trial::follow(&mut watch, proposal, waiting)?,
-        None => watch.until_idle(limits.timeout_s, waiting).map(|_| Verdict::Kept)?,
+        None => watch.until_idle(limits.timeout_s, waiting).map(|_| TrialOutcome::Kept)?,
     };
-    report.is_busy = watch.seen.idle_for.is_none();
+    report.is_busy = watch.snapshot.idle_for.is_none();
     report.not_running = match verdict {
-        Verdict::Kept => {
-            let services = watch.seen.services().filter(|it| proposal.affected.contains(&it.id));
+        TrialOutcome::Kept => {
+            let services =
+                watch.snapshot.services().filter(|it| proposal.affected.contains(&it.id));
             let failed = services.filter(|it| !it.instances.is_empty() && !it.failures.is_empty());
-            let lines = failed.map(|it| format!("{}: {}", it.id, watch.seen.explain(it).why));
+            let lines = failed.map(|it| format!("{}: {}", it.id, watch.snapshot.explain(it).why));
             console.section("Running, but with failures", lines);
-            let mut missing = watch.seen.missing_from(&proposal.placement);
+            let mut missing = watch.snapshot.missing_from(&proposal.placement);
             missing.retain(|it| {
                 proposal.affected.contains(&it.resource)
-                    && watch.seen.enabled(&it.resource).is_some()
+                    && watch.snapshot.enabled(&it.resource).is_some()
             });
             missing
         }
-        Verdict::Abandoned(why) => return Ok(Some(why)),
-        Verdict::Replaced => {
+        TrialOutcome::Abandoned(why) => return Ok(Some(why)),
+        TrialOutcome::Replaced => {
             report.end = End::Replaced;
             Vec::new()
         }
-        Verdict::NotReverted(lost) => {
+        TrialOutcome::NotReverted(lost) => {
             console.line("Cannot revert the change: a later change has edited the same settings.");
             lost
         }
-        Verdict::Reverted { lost, still_lost } => {
+        TrialOutcome::Reverted { lost, still_lost } => {
             (report.end, report.reverted_because) = (End::Reverted, lost);
             still_lost
         }

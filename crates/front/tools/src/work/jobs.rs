@@ -6,7 +6,7 @@ use cli::{Command, Parsed, flag, operand};
 use member::published::{Ended, Published};
 use plans::comparison::Reader;
 use plans::jobs::{Cancellation, Step};
-use plans::{Seen, Summary, refusal};
+use plans::{ClusterSnapshot, Summary, refusal};
 use status::incident::span;
 use status::jobs::turn::Turn;
 use status::jobs::{self, Job, JobSummary, PREFIX};
@@ -124,18 +124,22 @@ fn show_cancel(
         console.section("Changes", [change]);
         return Ok(());
     }
-    let seen = super::watch(location)?.seen;
-    let step = undoing(&seen, &job.id, parsed.has("force"))?.step;
-    let summary = checked(&seen, &step, parsed.has("force"))?;
+    let snapshot = super::watch(location)?.snapshot;
+    let step = undoing(&snapshot, &job.id, parsed.has("force"))?.step;
+    let summary = checked(&snapshot, &step, parsed.has("force"))?;
     console.section("Changes", [change]);
     summary.iter().for_each(|it| console.summary(it));
     Ok(())
 }
 
 /// What the cluster does after the step. Fails if the command must refuse that.
-fn checked(seen: &Seen, step: &Step, is_forced: bool) -> Result<Option<Summary>, Fail> {
+fn checked(
+    snapshot: &ClusterSnapshot,
+    step: &Step,
+    is_forced: bool,
+) -> Result<Option<Summary>, Fail> {
     let Step::Change(_, cib) = step else { return Ok(None) };
-    let predicted = seen.predict(cib, &[], &admin::secrets::of(&[&seen.cib, cib]));
+    let predicted = snapshot.predict(cib, &[], &admin::secrets::of(&[&snapshot.cib, cib]));
     refusal::require_none(&predicted.harms, is_forced.into())?;
     Ok(Some(predicted.summary))
 }
@@ -149,23 +153,23 @@ fn cancel(
 ) -> Result<(), Fail> {
     let mut watch = super::watch(location)?;
     loop {
-        let seen = &watch.seen;
-        if !seen.can_decide() {
+        let snapshot = &watch.snapshot;
+        if !snapshot.can_decide() {
             return Err(failed(format!(
                 "cannot cancel the job while the cluster waits for {}; see `quorate status`",
-                seen.activity()
+                snapshot.activity()
             )));
         }
         // The next node may have taken the turn meanwhile.
         let is_same =
             |it: &JobSummary| (&it.id, &it.title, &it.owner) == (&job.id, &job.title, &job.owner);
-        if !jobs::summaries(&seen.cib, seen.now).iter().any(is_same) {
+        if !jobs::summaries(&snapshot.cib, snapshot.now).iter().any(is_same) {
             return Err(failed("the job has ended by itself; nothing was changed"));
         }
-        let Cancellation { step, result } = undoing(seen, &job.id, is_forced)?;
-        let announced = checked(seen, &step, is_forced)?.unwrap_or_default().announced();
+        let Cancellation { step, result } = undoing(snapshot, &job.id, is_forced)?;
+        let announced = checked(snapshot, &step, is_forced)?.unwrap_or_default().announced();
         let reader = Reader::begin(location, announced);
-        let limit = if seen.idle_for.is_some() { FOLLOW_LIMIT } else { LIMIT_IF_BUSY };
+        let limit = if snapshot.idle_for.is_some() { FOLLOW_LIMIT } else { LIMIT_IF_BUSY };
         if let Step::Change(_, cib) = step
             && !watch.write(&cib)?
         {
@@ -179,10 +183,10 @@ fn cancel(
 }
 
 /// The step that cancels a job, as far as the user's roles allow it.
-fn undoing(seen: &Seen, name: &str, is_forced: bool) -> Result<Cancellation, Fail> {
-    let mut cancellation = Cancellation::of(seen, name, is_forced)?;
+fn undoing(snapshot: &ClusterSnapshot, name: &str, is_forced: bool) -> Result<Cancellation, Fail> {
+    let mut cancellation = Cancellation::of(snapshot, name, is_forced)?;
     if let (Turn::NAME, Step::Change(_, cib)) = (name, &mut cancellation.step) {
-        super::turn::keep_defaults_if_denied(&seen.cib, cib);
+        super::turn::keep_defaults_if_denied(&snapshot.cib, cib);
     }
     Ok(cancellation)
 }

@@ -4,7 +4,7 @@ use admin::source::CibLocation;
 use cli::{Command, flag, operand};
 use plans::comparison::Reader;
 use plans::jobs::relocation::Relocation;
-use plans::{Local, Op, Plan, Seen};
+use plans::{ClusterSnapshot, Local, Op, Plan};
 use status::jobs::Job;
 use status::model::{Location, Resource, ResourceRole, ResourceState};
 
@@ -45,19 +45,19 @@ pub fn main(location: &CibLocation, args: &[String]) -> i32 {
         if !is_plan {
             super::await_join(location, &mut console)?;
         }
-        let seen = Seen::new(read_cib(location)?, None, &Default::default());
-        let target = seen.model.resource(&resource).zip(parsed.rest.get(1));
+        let snapshot = ClusterSnapshot::new(read_cib(location)?, None, &Default::default());
+        let target = snapshot.model.resource(&resource).zip(parsed.rest.get(1));
         if let Some((service, node)) = target.filter(|(it, node)| has_arrived(it, node)) {
             let verb = if service.promotable { "is promoted" } else { "runs" };
             console.line(&format!("{resource} {verb} on {node}. Nothing to change."));
             return Ok(0);
         }
         let proposal =
-            plans::propose(&host, &seen.cib, vec![op], parsed.has("force").into(), &|| false)?;
+            plans::propose(&host, &snapshot.cib, vec![op], parsed.has("force").into(), &|| false)?;
         let plan = &proposal.plan;
         // Not even a forced move may stop the resource that it moves.
         let element =
-            seen.cib.at(&["configuration", "resources"]).and_then(|it| it.find_id(&resource));
+            snapshot.cib.at(&["configuration", "resources"]).and_then(|it| it.find_id(&resource));
         let is_own =
             |id: &str| id == resource || element.is_some_and(|it| it.find_id(id).is_some());
         let stopped = plan.in_the_end.iter().filter(|it| it.to.is_empty() && is_own(&it.resource));
@@ -70,7 +70,7 @@ pub fn main(location: &CibLocation, args: &[String]) -> i32 {
         if is_plan {
             return Ok(0);
         }
-        let cib = super::watch(location)?.seen.cib;
+        let cib = super::watch(location)?.snapshot.cib;
         let reader = Reader::begin(location, proposal.announced.clone());
         plans::commit::write(&host, cib.into(), &proposal)?;
         let arrived = follow(location, plan, &mut console);
@@ -80,14 +80,14 @@ pub fn main(location: &CibLocation, args: &[String]) -> i32 {
 
 fn follow(location: &CibLocation, plan: &Plan, console: &mut Console) -> Result<(), Fail> {
     let mut watch = super::watch(location)?;
-    while let Some(job) = Relocation::of(&watch.seen.cib)? {
-        watch.perform(job.next(&watch.seen), &mut |what| console.waiting(what))?;
+    while let Some(job) = Relocation::of(&watch.snapshot.cib)? {
+        watch.perform(job.next(&watch.snapshot), &mut |what| console.waiting(what))?;
         watch.update()?;
     }
     watch.until_idle(AFTERWARDS_S, &mut |what| console.waiting(what))?;
     let mut problems = Vec::new();
     for outcome in &plan.in_the_end {
-        let Some(service) = watch.seen.model.resource(&outcome.resource) else { continue };
+        let Some(service) = watch.snapshot.model.resource(&outcome.resource) else { continue };
         let is_reached = |to: &Location| {
             let is_promoted = |role| role == ResourceRole::Promoted;
             (service.instances.iter())
@@ -99,7 +99,7 @@ fn follow(location: &CibLocation, plan: &Plan, console: &mut Console) -> Result<
         match promoted.into_iter().chain(&outcome.to).find(|to| !is_reached(to)) {
             None => console.line(&format!("{} {verb} on {}.", service.id, place.node)),
             Some(to) => {
-                let why = watch.seen.explain(service).why;
+                let why = watch.snapshot.explain(service).why;
                 let is_promotion = to.role == ResourceRole::Promoted;
                 let what = if is_promotion { "is not promoted" } else { "has not arrived" };
                 problems.push(format!("{} {what} on {}. {why}", service.id, to.node));

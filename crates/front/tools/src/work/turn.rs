@@ -7,9 +7,9 @@ use std::time::{Duration, Instant};
 use admin::source::CibLocation;
 use cli::{Arg, Parsed, flag, value};
 use plans::comparison::Reader;
-use plans::jobs::turns::{self, Answer, Here, Request};
+use plans::jobs::turns::{self, Answer, DecidingHost, Request};
 use plans::jobs::{Step, Watch};
-use plans::{ErrorKind, Host, Local, Op, Prediction, Seen, Summary, refusal};
+use plans::{ClusterSnapshot, ErrorKind, Host, Local, Op, Prediction, Summary, refusal};
 use status::jobs::Job;
 use status::jobs::turn::{Holder, Stage, Turn};
 use status::model::NodeKind;
@@ -75,7 +75,7 @@ impl Work {
             Some(node) => node.to_owned(),
             None => admin::nodes::local_name().map_err(plans::Error::unreachable)?,
         };
-        let model = &watch.seen.model;
+        let model = &watch.snapshot.model;
         if model.node(&node).is_none() {
             return Err(plans::Error::unknown("node", &node, model.node_names()).into());
         }
@@ -92,27 +92,28 @@ impl Work {
     }
 
     pub fn node(&self) -> Option<&status::model::Node> {
-        self.watch.seen.model.node(&self.request.node)
+        self.watch.snapshot.model.node(&self.request.node)
     }
 
     /// Performs the turn's step, if one is due. Otherwise, returns what the turn waits for.
     fn advance(&mut self) -> Option<String> {
-        let seen = &self.watch.seen;
-        let Ok(Some(turn)) = Turn::of(&seen.cib) else { return Some(seen.activity()) };
+        let snapshot = &self.watch.snapshot;
+        let Ok(Some(turn)) = Turn::of(&snapshot.cib) else { return Some(snapshot.activity()) };
         // The user's roles may not allow the step.
         let left = |_| "the cluster to perform the next step".to_owned();
-        let cib = match turns::next(&turn, seen, &Here::read(&self.local, &seen.cib)) {
-            Step::Wait(what) => return Some(what),
-            Step::Change(requests, cib) if requests.is_empty() => cib,
-            step @ Step::Change(..) => {
-                return self.watch.perform(step, &mut |_| {}).err().map(left);
-            }
-        };
+        let cib =
+            match turns::next(&turn, snapshot, &DecidingHost::read(&self.local, &snapshot.cib)) {
+                Step::Wait(what) => return Some(what),
+                Step::Change(requests, cib) if requests.is_empty() => cib,
+                step @ Step::Change(..) => {
+                    return self.watch.perform(step, &mut |_| {}).err().map(left);
+                }
+            };
         let is_own = turn.node == self.request.node && turn.stage == Stage::Working;
-        let notes = if is_own { turns::notes(seen, &cib) } else { Vec::new() };
+        let notes = if is_own { turns::notes(snapshot, &cib) } else { Vec::new() };
         let ends_standby = is_own
             && Turn::of(&cib).is_ok_and(|it| it.is_some_and(|it| it.stage == Stage::Returning));
-        let written = match ends_standby.then(|| predict(seen, &cib, &[]).summary) {
+        let written = match ends_standby.then(|| predict(snapshot, &cib, &[]).summary) {
             Some(summary) => self.commit(&cib, &summary),
             None => self.watch.write(&cib),
         };
@@ -153,16 +154,18 @@ impl Work {
     fn repeat(
         &mut self,
         limit_s: u32,
-        mut step: impl FnMut(&Seen, String) -> Result<Then, Fail>,
+        mut step: impl FnMut(&ClusterSnapshot, String) -> Result<Then, Fail>,
     ) -> Result<(), Fail> {
         let began = Instant::now();
         loop {
             let then = match self.watch.update() {
                 // A node that has not joined has only its stored configuration.
-                Ok(()) if !self.watch.seen.model.status.live => Then::Wait("quorum".into()),
-                Ok(()) if !self.watch.seen.can_decide() => Then::Wait(self.watch.seen.activity()),
+                Ok(()) if !self.watch.snapshot.model.status.live => Then::Wait("quorum".into()),
+                Ok(()) if !self.watch.snapshot.can_decide() => {
+                    Then::Wait(self.watch.snapshot.activity())
+                }
                 Ok(()) => match self.advance() {
-                    Some(what) => step(&self.watch.seen, what)?,
+                    Some(what) => step(&self.watch.snapshot, what)?,
                     None => continue,
                 },
                 Err(_) => {
@@ -202,8 +205,8 @@ impl Work {
         let (node, mut free_since, mut warnings) = (&request.node, None, Vec::new());
         let (began, wait_s) = (Instant::now(), self.wait_s);
         let (host, mut checked) = (Local(self.location.clone()), None::<(Instant, Readiness)>);
-        self.repeat(wait_s, |seen, _| {
-            let mut cib = match turns::ask(seen, &request)? {
+        self.repeat(wait_s, |snapshot, _| {
+            let mut cib = match turns::ask(snapshot, &request)? {
                 Answer::Take(cib) => cib,
                 Answer::Wait(what) => {
                     (free_since, checked) = (None, None);
@@ -214,8 +217,8 @@ impl Work {
             // The order of the nodes must not cause a timeout.
             let may_yield = request.holder != Holder::Hand
                 && began.elapsed().as_secs() < wait_s.into()
-                && Turn::of(&seen.cib)?.is_none();
-            if may_yield && free_for < turns::delay(seen, node) {
+                && Turn::of(&snapshot.cib)?.is_none();
+            if may_yield && free_for < turns::delay(snapshot, node) {
                 return Ok(Then::Wait("nodes with fewer services to go first".into()));
             }
             // The state that was seen is older than the checks, so the next pass decides again.
@@ -225,9 +228,9 @@ impl Work {
                 checked = Some((Instant::now(), readiness));
                 return Ok(Then::Repeat);
             };
-            keep_defaults_if_denied(&seen.cib, &mut cib);
-            warnings = drain_warnings(seen, &cib, &request, readiness.clone())?;
-            let summary = predict(seen, &cib, &[]).summary;
+            keep_defaults_if_denied(&snapshot.cib, &mut cib);
+            warnings = drain_warnings(snapshot, &cib, &request, readiness.clone())?;
+            let summary = predict(snapshot, &cib, &[]).summary;
             Ok(Then::Commit(cib, summary.into()))
         })?;
         self.console.line(&format!("{node} has the turn."));
@@ -239,37 +242,37 @@ impl Work {
 
     /// Prints the plan of the drain. Fails if the drain would not begin now.
     pub fn show_drain(&mut self) -> Result<(), Fail> {
-        let (seen, request) = (&self.watch.seen, &self.request);
-        let answer = match seen.can_decide() {
-            true => turns::ask(seen, request)?,
-            false => Answer::Wait(seen.activity()),
+        let (snapshot, request) = (&self.watch.snapshot, &self.request);
+        let answer = match snapshot.can_decide() {
+            true => turns::ask(snapshot, request)?,
+            false => Answer::Wait(snapshot.activity()),
         };
         let cib = match answer {
             Answer::Take(cib) => cib,
             Answer::Wait(what) => return Err(would_wait(&what)),
         };
         let readiness = Local(self.location.clone()).readiness(true);
-        let warnings = drain_warnings(seen, &cib, request, readiness)?;
+        let warnings = drain_warnings(snapshot, &cib, request, readiness)?;
         self.console.section("Changes", [format!("{} goes into standby", request.node)]);
-        self.console.summary(&predict(seen, &cib, &[]).summary);
+        self.console.summary(&predict(snapshot, &cib, &[]).summary);
         self.console.section("Warnings", warnings);
         Ok(())
     }
 
     /// Prints the plan of `undrain`. Fails if the standby would not end now.
     pub fn show_undrain(&mut self) -> Result<(), Fail> {
-        let (seen, node) = (&self.watch.seen, &self.request.node);
-        match end_of_standby(seen, &self.request)? {
+        let (snapshot, node) = (&self.watch.snapshot, &self.request.node);
+        match end_of_standby(snapshot, &self.request)? {
             Then::Commit(cib, summary) => {
                 let is_on = self.node().is_some_and(|it| it.standby);
                 self.console
                     .section("Changes", is_on.then(|| format!("the standby of {node} ends")));
                 self.console.summary(&summary);
-                self.console.section("Warnings", turns::notes(seen, &cib));
+                self.console.section("Warnings", turns::notes(snapshot, &cib));
                 if !is_on {
                     self.console.line(&format!("{node} is not in standby."));
                 }
-                if Turn::of(&seen.cib)?.is_some_and(|it| it.node == *node) {
+                if Turn::of(&snapshot.cib)?.is_some_and(|it| it.node == *node) {
                     self.console.line(&format!("The turn ends when {node} is healthy again."));
                 }
                 Ok(())
@@ -282,10 +285,10 @@ impl Work {
     /// Waits until the command's turn has reached the next stage.
     pub fn wait_during(&mut self, stage: &Stage) -> Result<(), Fail> {
         let request = self.request.clone();
-        self.repeat(request.timeout_s.saturating_add(GRACE_S), |seen, what| {
-            let turn = own_turn(seen, &request)?;
+        self.repeat(request.timeout_s.saturating_add(GRACE_S), |snapshot, what| {
+            let turn = own_turn(snapshot, &request)?;
             match &turn.stage {
-                Stage::Failed { why } => Err(failure(&turn, why, seen)),
+                Stage::Failed { why } => Err(failure(&turn, why, snapshot)),
                 now if now == stage => Ok(Then::Wait(what)),
                 _ => Ok(Then::End),
             }
@@ -295,11 +298,11 @@ impl Work {
     /// Records the end of a program. `failure` is a clause.
     pub fn report(&mut self, failure: Option<&str>) -> Result<(), Fail> {
         let request = self.request.clone();
-        self.repeat(request.timeout_s, |seen, _| {
-            let turn = own_turn(seen, &request)?;
-            Ok(match seen.model.status.dc {
-                Some(_) => Then::Write(turns::report(&turn, seen, failure)?),
-                None => Then::Wait(seen.activity()),
+        self.repeat(request.timeout_s, |snapshot, _| {
+            let turn = own_turn(snapshot, &request)?;
+            Ok(match snapshot.model.status.dc {
+                Some(_) => Then::Write(turns::report(&turn, snapshot, failure)?),
+                None => Then::Wait(snapshot.activity()),
             })
         })
     }
@@ -307,10 +310,10 @@ impl Work {
     /// Ends the standby, and waits for the end of the turn.
     pub fn undrain(&mut self) -> Result<(), Fail> {
         let (request, mut notes) = (self.request.clone(), Vec::new());
-        self.repeat(request.timeout_s, |seen, _| {
-            let then = end_of_standby(seen, &request)?;
+        self.repeat(request.timeout_s, |snapshot, _| {
+            let then = end_of_standby(snapshot, &request)?;
             if let Then::Commit(cib, _) = &then {
-                notes = turns::notes(seen, cib);
+                notes = turns::notes(snapshot, cib);
             }
             Ok(then)
         })?;
@@ -322,14 +325,18 @@ impl Work {
     pub fn wait_for_return(&mut self) -> Result<(), Fail> {
         let Request { node, timeout_s, holder, .. } = self.request.clone();
         for stage in [Stage::Working, Stage::Returning] {
-            self.repeat(timeout_s, |seen, what| {
-                let Some(turn) = Turn::of(&seen.cib)? else {
-                    return Ok(if seen.idle_for.is_some() { Then::End } else { Then::Wait(what) });
+            self.repeat(timeout_s, |snapshot, what| {
+                let Some(turn) = Turn::of(&snapshot.cib)? else {
+                    return Ok(if snapshot.idle_for.is_some() {
+                        Then::End
+                    } else {
+                        Then::Wait(what)
+                    });
                 };
                 let is_own =
                     turn.node == node && (turn.holder == holder || turn.stage == Stage::Returning);
                 match &turn.stage {
-                    Stage::Failed { why } if is_own => Err(failure(&turn, why, seen)),
+                    Stage::Failed { why } if is_own => Err(failure(&turn, why, snapshot)),
                     now if is_own && *now == stage => Ok(Then::Wait(what)),
                     _ => Ok(Then::End),
                 }
@@ -345,7 +352,7 @@ impl Work {
     /// Ends the turn of any node, and changes nothing else.
     pub fn release(&mut self, is_plan: bool) -> Result<(), Fail> {
         if is_plan {
-            self.console.line(&match Turn::of(&self.watch.seen.cib) {
+            self.console.line(&match Turn::of(&self.watch.snapshot.cib) {
                 Ok(Some(turn)) => {
                     format!("The turn of {} would end, but not its standby.", turn.node)
                 }
@@ -355,8 +362,8 @@ impl Work {
             return Ok(());
         }
         let mut turn = Ok(None);
-        self.repeat(self.request.timeout_s, |seen, _| {
-            let mut cib = seen.cib.clone();
+        self.repeat(self.request.timeout_s, |snapshot, _| {
+            let mut cib = snapshot.cib.clone();
             turn = Turn::of(&cib);
             Turn::remove(&mut cib);
             Ok(Then::Write(cib))
@@ -374,8 +381,8 @@ impl Work {
     }
 }
 
-fn predict(seen: &Seen, cib: &Element, ops: &[Op]) -> Prediction {
-    seen.predict(cib, ops, &admin::secrets::of(&[&seen.cib]))
+fn predict(snapshot: &ClusterSnapshot, cib: &Element, ops: &[Op]) -> Prediction {
+    snapshot.predict(cib, ops, &admin::secrets::of(&[&snapshot.cib]))
 }
 
 fn would_wait(what: &str) -> Fail {
@@ -384,38 +391,38 @@ fn would_wait(what: &str) -> Fail {
 
 /// `cib` begins the drain. Fails if a node is not ready for it.
 fn drain_warnings(
-    seen: &Seen,
+    snapshot: &ClusterSnapshot,
     cib: &Element,
     request: &Request,
     readiness: Readiness,
 ) -> Result<Vec<String>, Fail> {
     let node = &request.node;
     let reboots = matches!(request.holder, Holder::Command { reboots: true, .. });
-    let found = turns::unready(seen, node, reboots, readiness);
+    let found = turns::unready(snapshot, node, reboots, readiness);
     if !request.is_forced {
         plans::arrivals::require_ready(&found)?;
     }
-    let forced = request.is_forced.then(|| turns::obstacle(seen, node)).flatten();
+    let forced = request.is_forced.then(|| turns::obstacle(snapshot, node)).flatten();
     let all = [
         Vec::from_iter(forced.map(|it| it.reason)),
-        turns::warnings(seen, node),
-        Vec::from_iter(turns::stickiness_note(&seen.cib, cib)),
+        turns::warnings(snapshot, node),
+        Vec::from_iter(turns::stickiness_note(&snapshot.cib, cib)),
         status::problems::texts(&found),
     ];
     Ok(all.concat())
 }
 
 /// The step with which `undrain` begins.
-fn end_of_standby(seen: &Seen, request: &Request) -> Result<Then, Fail> {
+fn end_of_standby(snapshot: &ClusterSnapshot, request: &Request) -> Result<Then, Fail> {
     let node = request.node.clone();
     // A remote node cannot join by itself.
-    let is_remote = seen.model.node(&node).is_some_and(|it| it.kind == NodeKind::Remote);
-    if !is_remote && !turns::is_online(seen, &node) {
+    let is_remote = snapshot.model.node(&node).is_some_and(|it| it.kind == NodeKind::Remote);
+    if !is_remote && !turns::is_online(snapshot, &node) {
         return Ok(Then::Wait(format!("{node} to join the cluster")));
     }
-    let mut cib = turns::undrain(seen, &node, request.is_forced)?;
-    keep_defaults_if_denied(&seen.cib, &mut cib);
-    let Prediction { summary, harms, .. } = predict(seen, &cib, &[Op::Undrain { node }]);
+    let mut cib = turns::undrain(snapshot, &node, request.is_forced)?;
+    keep_defaults_if_denied(&snapshot.cib, &mut cib);
+    let Prediction { summary, harms, .. } = predict(snapshot, &cib, &[Op::Undrain { node }]);
     refusal::require_none(&harms, request.is_forced.into())?;
     Ok(Then::Commit(cib, summary.into()))
 }
@@ -435,22 +442,23 @@ pub(super) fn keep_defaults_if_denied(old: &Element, new: &mut Element) {
     }
 }
 
-fn failure(turn: &Turn, why: &str, seen: &Seen) -> Fail {
+fn failure(turn: &Turn, why: &str, snapshot: &ClusterSnapshot) -> Fail {
     let node = &turn.node;
-    let is_in_standby = seen.model.node(node).is_some_and(|it| it.standby);
+    let is_in_standby = snapshot.model.node(node).is_some_and(|it| it.standby);
     let state = if is_in_standby { "stays in standby" } else { "is online again" };
-    let expected = turn.expected.iter().filter_map(|it| seen.enabled(&it.resource));
+    let expected = turn.expected.iter().filter_map(|it| snapshot.enabled(&it.resource));
     // The service may already run on the node again.
     let mut failing = expected
         .filter(|it| it.failures.iter().any(|it| it.at.is_some_and(|at| at.s() >= turn.since.s())));
-    let cause = failing.next().or_else(|| turns::missing(turn, seen).next());
-    let help = cause.map_or("`quorate status` shows what to do".into(), |it| seen.explain(it).why);
+    let cause = failing.next().or_else(|| turns::missing(turn, snapshot).next());
+    let help =
+        cause.map_or("`quorate status` shows what to do".into(), |it| snapshot.explain(it).why);
     failed(format!("{why}, so {node} {state} and keeps the turn. {help}"))
 }
 
-fn own_turn(seen: &Seen, request: &Request) -> Result<Turn, Fail> {
+fn own_turn(snapshot: &ClusterSnapshot, request: &Request) -> Result<Turn, Fail> {
     let node = &request.node;
-    let turn = Turn::of(&seen.cib)?.filter(|it| match it.stage {
+    let turn = Turn::of(&snapshot.cib)?.filter(|it| match it.stage {
         _ if it.node != *node => false,
         Stage::Drained => request.holder == Holder::Hand,
         Stage::Returning => false,

@@ -19,9 +19,9 @@ const REPLY_MAX: u64 = 1 << 20;
 
 #[derive(Serialize, Deserialize)]
 pub enum Request {
-    /// The reply is a [`Verdict`].
+    /// The reply is a [`PasswordResult`].
     Login(Login),
-    /// Whether this user's account may still be used. The reply is a [`Verdict`].
+    /// Whether this user's account may still be used. The reply is a [`PasswordResult`].
     Account(String),
     /// The reply is `Result<Keys, String>`.
     Keys,
@@ -34,8 +34,9 @@ pub struct Login {
     pub address: IpAddr,
 }
 
+/// The answer to a request to check a password.
 #[derive(Debug, Serialize, Deserialize)]
-pub enum Verdict {
+pub enum PasswordResult {
     /// The user's name as the user database spells it. ACLs refer to that spelling.
     Accepted(String),
     /// The reason, for the log.

@@ -18,7 +18,7 @@ use rustix::fs::Mode;
 use rustix::process::umask;
 use tokio::sync::Semaphore;
 
-use crate::auth::protocol::{Identity, Keys, LOGIN_TIMEOUT, Login, Request, Verdict};
+use crate::auth::protocol::{Identity, Keys, LOGIN_TIMEOUT, Login, PasswordResult, Request};
 use crate::tls::authority::ClusterSecret;
 use crate::tls::names;
 
@@ -146,7 +146,7 @@ impl Service {
             Request::Login(login) => serde_json::to_vec(&match self.login(login) {
                 // `pam_nologin` fails like a wrong password. Every rejected client gets this hint,
                 // so that it does not reveal which accounts exist.
-                Verdict::Rejected(_) if has_nologin() => Verdict::Disabled(
+                PasswordResult::Rejected(_) if has_nologin() => PasswordResult::Disabled(
                     "the host allows only root to log in at the moment (nologin), or the password is wrong".into(),
                 ),
                 verdict => verdict,
@@ -157,9 +157,9 @@ impl Service {
         socket.write_all(&reply?)
     }
 
-    fn login(&self, login: Login) -> Verdict {
+    fn login(&self, login: Login) -> PasswordResult {
         let Ok(_permit) = self.logins.try_acquire() else {
-            return Verdict::Unavailable("too many logins at once".into());
+            return PasswordResult::Unavailable("too many logins at once".into());
         };
         // Membership is checked before PAM, so that this service cannot be used to guess the
         // passwords of other accounts, such as root.
@@ -170,7 +170,7 @@ impl Service {
             #[expect(clippy::disallowed_methods, reason = "the delay hides which users exist")]
             std::thread::sleep(REJECTION_DELAY);
             // The name is not logged: it may be a password typed into the wrong field.
-            return Verdict::Rejected(
+            return PasswordResult::Rejected(
                 "the user does not exist or is not in the group haclient".into(),
             );
         };
@@ -221,20 +221,20 @@ fn has_nologin() -> bool {
     paths::NOLOGIN.path().exists() || paths::NOLOGIN_PERMANENT.path().exists()
 }
 
-fn check(request: &Request, user: String) -> Verdict {
+fn check(request: &Request, user: String) -> PasswordResult {
     match run_check(request) {
-        Ok(Some(EXIT_ACCEPTED)) => Verdict::Accepted(user),
-        Ok(Some(EXIT_REJECTED)) => Verdict::Rejected(format!("PAM rejected {user}")),
+        Ok(Some(EXIT_ACCEPTED)) => PasswordResult::Accepted(user),
+        Ok(Some(EXIT_REJECTED)) => PasswordResult::Rejected(format!("PAM rejected {user}")),
         Ok(Some(EXIT_ACCOUNT_DISABLED)) => {
-            Verdict::Disabled(format!("the account {user} has expired or is disabled"))
+            PasswordResult::Disabled(format!("the account {user} has expired or is disabled"))
         }
         Ok(Some(EXIT_PASSWORD_EXPIRED)) => {
-            Verdict::Disabled(format!("the password of {user} has expired"))
+            PasswordResult::Disabled(format!("the password of {user} has expired"))
         }
-        Ok(_) => Verdict::Unavailable("PAM failed or timed out".into()),
-        Err(error) => {
-            Verdict::Unavailable(format!("cannot start the process that calls PAM ({error})"))
-        }
+        Ok(_) => PasswordResult::Unavailable("PAM failed or timed out".into()),
+        Err(error) => PasswordResult::Unavailable(format!(
+            "cannot start the process that calls PAM ({error})"
+        )),
     }
 }
 

@@ -11,7 +11,7 @@ use axum::http::{Request, StatusCode};
 use events::{ActionResult, At, Clock, Draft, EventData, NodeState, Record, Step};
 use http_body_util::BodyExt;
 use status::problems::Votes;
-use status::readiness::{Host, Readiness, Report, Verdict};
+use status::readiness::{CheckResult, Host, Readiness, Report};
 
 use super::action::Fields;
 use super::address::Address;
@@ -43,7 +43,7 @@ async fn a_healthy_cluster_has_no_colour() {
 
 #[tokio::test]
 async fn a_node_that_is_not_ready_is_shown_with_its_reason() {
-    let notes = vec![Verdict::Fails.note("no user <shop>")];
+    let notes = vec![CheckResult::Fails.note("no user <shop>")];
     let found = Host { resources: [("web".into(), notes)].into(), ..Host::default() };
     let hosts = [("n3".into(), Report { found, ..Report::default() })].into();
     let readiness = Arc::new(Readiness { hosts, ..Readiness::default() });

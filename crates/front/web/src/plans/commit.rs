@@ -9,7 +9,7 @@ use cib::CibVersion;
 use plans::commit::Written;
 use plans::comparison::{Comparison, Reader};
 use plans::jobs::Watch;
-use plans::jobs::trial::{self, Verdict};
+use plans::jobs::trial::{self, TrialOutcome};
 use plans::{Proposal, effects};
 
 use super::access::{self, Request};
@@ -92,19 +92,19 @@ pub(super) async fn run(
         let followed = blocking(move || {
             let mut watch = Watch::open(&shared.backend().cib)?;
             let verdict = trial::follow(&mut watch, &proposal, &mut |_| {})?;
-            Ok((verdict, CibVersion::of(&watch.seen.cib)))
+            Ok((verdict, CibVersion::of(&watch.snapshot.cib)))
         });
         match followed.await {
             Ok((verdict, last)) => {
                 version = last;
                 match verdict {
-                    Verdict::Kept => {}
-                    Verdict::Abandoned(why) => commit.errors.push(why),
-                    Verdict::Replaced => commit.errors.push(trial::REPLACED.into()),
-                    Verdict::Reverted { lost, .. } => {
+                    TrialOutcome::Kept => {}
+                    TrialOutcome::Abandoned(why) => commit.errors.push(why),
+                    TrialOutcome::Replaced => commit.errors.push(trial::REPLACED.into()),
+                    TrialOutcome::Reverted { lost, .. } => {
                         (commit.reverted, commit.reverted_because) = (true, lost)
                     }
-                    Verdict::NotReverted(_) => commit.errors.push(
+                    TrialOutcome::NotReverted(_) => commit.errors.push(
                         "Cannot revert the change: a later change has edited the same settings."
                             .into(),
                     ),

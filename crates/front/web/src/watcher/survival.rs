@@ -88,7 +88,7 @@ impl Simulator {
 
 #[cfg(test)]
 mod tests {
-    use status::readiness::{Device, Host, Readiness, Report, Verdict};
+    use status::readiness::{CheckResult, Device, Host, Readiness, Report};
 
     use super::*;
     use crate::snapshot::Readings;
@@ -105,7 +105,7 @@ mod tests {
     #[test]
     fn only_a_report_with_other_findings_restarts_the_simulation() {
         let simulator = Simulator::default();
-        let restarts = |at, host: Verdict, device: Verdict| {
+        let restarts = |at, host: CheckResult, device: CheckResult| {
             let resources = [("web".into(), vec![host.note("")])].into();
             let host = Host { resources, programs_at: Some(at), ..Host::default() };
             let device = Device { asked_at: 0, targets: [("b".into(), device.note(""))].into() };
@@ -118,9 +118,9 @@ mod tests {
             simulator.consider(&Snapshot::new(Readings { readiness, ..readings }));
             simulator.work().request.take().is_some()
         };
-        assert!(restarts(1, Verdict::Hint, Verdict::Passed));
-        assert!(!restarts(2, Verdict::Hint, Verdict::Passed));
-        assert!(restarts(3, Verdict::Fails, Verdict::Passed));
-        assert!(restarts(4, Verdict::Fails, Verdict::Fails));
+        assert!(restarts(1, CheckResult::Hint, CheckResult::Passed));
+        assert!(!restarts(2, CheckResult::Hint, CheckResult::Passed));
+        assert!(restarts(3, CheckResult::Fails, CheckResult::Passed));
+        assert!(restarts(4, CheckResult::Fails, CheckResult::Fails));
     }
 }

@@ -15,7 +15,7 @@ enum Protocol {
 }
 
 /// The result of a check that has not failed.
-pub(super) enum Verdict {
+pub(super) enum CheckOutcome {
     Passed,
     /// The application could not be asked, for this reason. It may work for its clients.
     Unknown(String),
@@ -73,8 +73,8 @@ impl Endpoint {
         let endpoint = Endpoint::of(&params.iter().collect()).map_err(|it| it.why)?;
         let (endpoint, began) = (endpoint.ok_or("the check is a command")?, Instant::now());
         match endpoint.ask(&endpoint.look_up(limit)?, limit.saturating_sub(began.elapsed()))? {
-            Verdict::Passed => Ok(()),
-            Verdict::Unknown(why) => Err(why),
+            CheckOutcome::Passed => Ok(()),
+            CheckOutcome::Unknown(why) => Err(why),
         }
     }
 
@@ -102,7 +102,7 @@ impl Endpoint {
     }
 
     /// Asks once. The error says what was wrong with the answer.
-    pub(super) fn ask(&self, at: &[SocketAddr], limit: Duration) -> Result<Verdict, String> {
+    pub(super) fn ask(&self, at: &[SocketAddr], limit: Duration) -> Result<CheckOutcome, String> {
         let (host, port) = (&self.host, self.url.port);
         let status = match self.protocol {
             Protocol::Tcp => within(limit, reach(at)).map(|()| None),
@@ -113,8 +113,8 @@ impl Endpoint {
             Ok(Some(status)) if !status.is_success() && !status.is_redirection() => {
                 Err(format!("{host} port {port} replied with status {status}"))
             }
-            Ok(_) => Ok(Verdict::Passed),
-            Err(failure) if failure.is_tls_mismatch() => Ok(Verdict::Unknown(format!(
+            Ok(_) => Ok(CheckOutcome::Passed),
+            Err(failure) if failure.is_tls_mismatch() => Ok(CheckOutcome::Unknown(format!(
                 "cannot check {host} port {port}: the server's TLS settings exclude this check \
                  ({failure}); check with a command such as curl instead"
             ))),

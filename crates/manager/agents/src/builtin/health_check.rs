@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use super::endpoint::{Endpoint, Verdict};
+use super::endpoint::{CheckOutcome, Endpoint};
 use super::shell::{Completion, Shell, command_in};
 use super::{Invalid, Params, failed, guard, instance, time_for_commands, usage, write_state};
 use crate::exit_status::{COMMAND_FAILED, ocf};
@@ -102,14 +102,14 @@ pub(super) fn main(args: &[String]) -> i32 {
     }
     let time = time_for_commands().unwrap_or(DEFAULT_TIME);
     match test.run(user, &marker, time) {
-        Ok(Verdict::Passed) if action == "start" => write_state(&marker, ""),
-        Ok(Verdict::Passed) => ocf::OK,
+        Ok(CheckOutcome::Passed) if action == "start" => write_state(&marker, ""),
+        Ok(CheckOutcome::Passed) => ocf::OK,
         // Neither a restart nor a move would help. The first monitor reports the problem.
-        Ok(Verdict::Unknown(why)) if action == "start" => {
+        Ok(CheckOutcome::Unknown(why)) if action == "start" => {
             eprintln!("{why}");
             write_state(&marker, "")
         }
-        Ok(Verdict::Unknown(why)) => failed(ocf::DEGRADED, &why),
+        Ok(CheckOutcome::Unknown(why)) => failed(ocf::DEGRADED, &why),
         Err(why) if action == "start" => failed(ocf::UNKNOWN_ERROR, &why),
         Err(why) => match (count_failure(&marker), params.integer("move_after")) {
             // This is the most general of the codes that ban a resource from one node.
@@ -137,19 +137,19 @@ fn count_failure(marker: &Path) -> usize {
 }
 
 impl Test {
-    fn run(&self, user: Option<&str>, lock: &Path, time: Duration) -> Result<Verdict, String> {
+    fn run(&self, user: Option<&str>, lock: &Path, time: Duration) -> Result<CheckOutcome, String> {
         let began = Instant::now();
         match self {
             Test::Endpoint(endpoint) => match endpoint.look_up(time / 2) {
                 Ok(at) => {
                     repeat(time.saturating_sub(began.elapsed()), |limit| endpoint.ask(&at, limit))
                 }
-                Err(why) => Ok(Verdict::Unknown(why)),
+                Err(why) => Ok(CheckOutcome::Unknown(why)),
             },
             Test::Command(command) => repeat(time, |limit| {
                 let shell = Shell { user, lock, timeout: Some(limit) };
                 match shell.run(command, std::process::Stdio::inherit)? {
-                    Completion::Ended(0) => Ok(Verdict::Passed),
+                    Completion::Ended(0) => Ok(CheckOutcome::Passed),
                     Completion::Ended(code) => {
                         Err(format!("{COMMAND_FAILED} with exit status {code}"))
                     }
@@ -165,8 +165,8 @@ impl Test {
 /// Repeats `attempt` while it fails. Each gets half of the time, so one lost request is harmless.
 fn repeat(
     time: Duration,
-    attempt: impl Fn(Duration) -> Result<Verdict, String>,
-) -> Result<Verdict, String> {
+    attempt: impl Fn(Duration) -> Result<CheckOutcome, String>,
+) -> Result<CheckOutcome, String> {
     let began = Instant::now();
     let mut result = attempt(time / 2);
     while result.is_err() {

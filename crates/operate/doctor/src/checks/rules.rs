@@ -2,7 +2,7 @@
 
 use status::View;
 use status::problems::rules::{Checker, Setup, of_rejoin};
-use status::readiness::Verdict;
+use status::readiness::CheckResult;
 
 use crate::facts::Facts;
 use crate::finding::{Kind, Problem, Severity};
@@ -30,7 +30,7 @@ pub(super) fn check(facts: &Facts) -> Vec<Problem> {
     let id = facts.validated_node_id.clone().and_then(Result::ok).map(|it| it.to_string());
     let here = view.sched.nodes.iter().find(|it| id.as_deref() == Some(&it.id));
     let name = here.map_or(facts.node.as_str(), |it| &it.name);
-    if let Some(own) = of_rejoin(&view.readiness, name, Verdict::Fails) {
+    if let Some(own) = of_rejoin(&view.readiness, name, CheckResult::Fails) {
         found.iter_mut().filter(|it| it.id == own.id).for_each(|it| it.severity = Severity::Error);
     }
     found.into_iter().map(super::problems::in_two_lines).collect()

@@ -7,8 +7,9 @@ use super::grammar::Statement;
 use super::{Host, record_subtree};
 use crate::ledger::{Ledger, Risk};
 
+/// How the import treats a keyword that it does not convert, with the text for the report.
 #[derive(Clone, Copy)]
-enum Verdict {
+enum Treatment {
     NotNeeded(&'static str),
     NoEffect(&'static str),
     Dropped(Risk, &'static str),
@@ -17,12 +18,12 @@ enum Verdict {
     ByHand(&'static str),
 }
 
-use Verdict::{ByHand, Decides, Dropped, NoEffect, NotNeeded};
+use Treatment::{ByHand, Decides, Dropped, NoEffect, NotNeeded};
 
 /// The keywords of keepalived's manual page. A `*` stands for any beginning or ending. The first
 /// row that matches counts.
 #[rustfmt::skip]
-const KEYWORDS: &[(&str, Verdict)] = &[
+const KEYWORDS: &[(&str, Treatment)] = &[
     ("net_namespace", Decides(
         "the cluster sets addresses and runs checks in the machine's own network namespace. For \
          the addresses, IPaddr2 has the parameter network_namespace")),
@@ -96,12 +97,12 @@ const KEYWORDS: &[(&str, Verdict)] = &[
       data_use_instance thread_timer_expired", NotNeeded("it only affected keepalived itself")),
 ];
 
-const UNKNOWN: Verdict = Decides(
+const UNKNOWN: Treatment = Decides(
     "the import does not know this keyword in this place. Find out whether your keepalived used it \
      (`keepalived --config-test`)",
 );
 
-fn verdict(keyword: &str) -> Option<Verdict> {
+fn verdict(keyword: &str) -> Option<Treatment> {
     let fits = |pattern: &str| {
         let core = pattern.trim_matches('*');
         match (pattern.starts_with('*'), pattern.ends_with('*')) {

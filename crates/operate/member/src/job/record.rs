@@ -83,8 +83,8 @@ impl Job {
 
 /// A node's final result of a step.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Verdict {
-    /// With a line for the user, if any.
+pub enum StepResult {
+    /// The step has succeeded. The text, if any, is a line for the user.
     Done(Option<String>),
     Failed(String),
     Cancelled,
@@ -215,18 +215,21 @@ impl Record {
     }
 
     /// The record after the current step. `None` until all participants have a verdict.
-    pub fn next<'a>(&self, verdict_of: impl Fn(NodeId) -> Option<&'a Verdict>) -> Option<Record> {
+    pub fn next<'a>(
+        &self,
+        verdict_of: impl Fn(NodeId) -> Option<&'a StepResult>,
+    ) -> Option<Record> {
         let step = self.step()?;
         let verdicts = self.participants().map(|node| Some((node, verdict_of(node.id)?)));
         let verdicts = verdicts.collect::<Option<Vec<_>>>()?;
         let mut failures = verdicts.iter().filter_map(|(node, verdict)| match verdict {
-            Verdict::Done(_) => None,
-            Verdict::Cancelled => Some("the job was cancelled".to_owned()),
-            Verdict::Failed(why) if step.is_for_one_node() => Some(why.clone()),
-            Verdict::Failed(why) => Some(format!("{}: {why}", node.name)),
+            StepResult::Done(_) => None,
+            StepResult::Cancelled => Some("the job was cancelled".to_owned()),
+            StepResult::Failed(why) if step.is_for_one_node() => Some(why.clone()),
+            StepResult::Failed(why) => Some(format!("{}: {why}", node.name)),
         });
         let notes = verdicts.iter().filter_map(|(_, verdict)| match verdict {
-            Verdict::Done(note) => note.clone(),
+            StepResult::Done(note) => note.clone(),
             _ => None,
         });
         Some(self.after(failures.next().map_or_else(|| Ok(notes.collect()), Err)))

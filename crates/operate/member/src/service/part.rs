@@ -3,7 +3,7 @@
 use base::NodeId;
 
 use super::peers::Peers;
-use crate::job::{Attempt, HostStep, Record, Step, Verdict};
+use crate::job::{Attempt, HostStep, Record, Step, StepResult};
 use crate::nodes::{Node, names};
 
 #[derive(Debug, PartialEq)]
@@ -69,13 +69,13 @@ fn departure(
 ) -> Option<Attempt> {
     let name = &node.name;
     Some(match (peers.verdict(node.id, record.rank()), peers.ring.contains(&node.id)) {
-        (Some(Verdict::Failed(why)), _) => Attempt::Failed(format!("{name}: {why}")),
+        (Some(StepResult::Failed(why)), _) => Attempt::Failed(format!("{name}: {why}")),
         (_, true) if peers.has(node.id) => Attempt::Busy(format!("{name} stops its resources")),
         (_, true) => Attempt::NotYet(format!(
             "{name} runs corosync, but not quorate-member of this release. Run `quorate cluster \
              leave --force` there, and then `quorate cluster remove {name}` on another node"
         )),
-        (Some(Verdict::Done(_)), false) => Attempt::DONE,
+        (Some(StepResult::Done(_)), false) => Attempt::DONE,
         (_, false) if is_confirmed_off => Attempt::lost(node),
         (_, false) => return None,
     })

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use base::NodeId;
 
-use crate::job::{Rank, Verdict};
+use crate::job::{Rank, StepResult};
 use crate::message::Report;
 use crate::nodes::Peer;
 
@@ -45,7 +45,7 @@ impl Peers {
         self.reports.get(&node).filter(|it| it.rank == rank)
     }
 
-    pub fn verdict(&self, node: NodeId, rank: Rank) -> Option<&Verdict> {
+    pub fn verdict(&self, node: NodeId, rank: Rank) -> Option<&StepResult> {
         self.report(node, rank)?.verdict.as_ref()
     }
 }

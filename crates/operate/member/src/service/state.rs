@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::job::{Rank, Record, Secret, SecretKind, Step, Verdict};
+use crate::job::{Rank, Record, Secret, SecretKind, Step, StepResult};
 use crate::published::Ended;
 
 /// A command that was suspended still finds the result of its job among these.
@@ -19,7 +19,7 @@ pub struct State {
     /// The current job, or the last one.
     pub record: Option<Record>,
     /// This node's verdict on the record's step.
-    pub verdict: Option<Verdict>,
+    pub verdict: Option<StepResult>,
     /// `None` unless the node has received the job from its command, and still needs them.
     pub secrets: Option<Secrets>,
     pub is_cancelled: bool,

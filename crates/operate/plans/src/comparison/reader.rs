@@ -9,7 +9,7 @@ use status::model::Failure;
 
 use super::{Announced, Comparison};
 use crate::jobs::{QUIET, Watch};
-use crate::{Seen, TOOL};
+use crate::{ClusterSnapshot, TOOL};
 
 /// The CIB records a new quorum a moment after the engine has it.
 const QUORUM_RECORDING_TIME: Duration = Duration::from_secs(3);
@@ -26,7 +26,7 @@ pub struct Reader {
 fn recorded_failures(location: &CibLocation) -> Option<Vec<Failure>> {
     let cib = location.open(TOOL, OpenMode::ReadOnly).and_then(|mut it| it.document()).ok()?;
     let secrets = admin::secrets::of(&[&cib]);
-    let resources = Seen::new(cib, None, &secrets).model.resources;
+    let resources = ClusterSnapshot::new(cib, None, &secrets).model.resources;
     Some(resources.iter().flat_map(|it| it.failures.iter().cloned()).collect())
 }
 
@@ -80,14 +80,14 @@ impl Reader {
         waiting: &mut dyn FnMut(&str),
     ) -> crate::error::Result<bool> {
         let began = Instant::now();
-        while !self.is_done() && !watch.seen.is_idle_for(QUIET) {
+        while !self.is_done() && !watch.snapshot.is_idle_for(QUIET) {
             if began.elapsed()
-                > if watch.seen.model.status.live { limit } else { QUORUM_RECORDING_TIME }
+                > if watch.snapshot.model.status.live { limit } else { QUORUM_RECORDING_TIME }
             {
                 return Ok(false);
             }
-            if watch.seen.idle_for.is_none() {
-                waiting(&watch.seen.activity());
+            if watch.snapshot.idle_for.is_none() {
+                waiting(&watch.snapshot.activity());
             }
             watch.update()?;
         }

@@ -105,7 +105,7 @@ mod tests {
     use status::jobs::turn::Stage;
 
     use super::*;
-    use crate::fixture::{empty, seen};
+    use crate::fixture::{empty, snapshot};
 
     #[test]
     fn a_deadline_counts_from_when_it_is_first_seen() {
@@ -114,9 +114,9 @@ mod tests {
         let (mut cib, mut ages) = (empty(), Ages::default());
         job.store(&mut cib);
         let waits = [0, 3599, 3600].map(|second| {
-            let mut seen = seen(&cib);
-            seen.observe_ages(&mut ages, base::Time::from_millis(second * 1000));
-            matches!(job.next(&seen), crate::jobs::Step::Wait(_))
+            let mut snapshot = snapshot(&cib);
+            snapshot.observe_ages(&mut ages, base::Time::from_millis(second * 1000));
+            matches!(job.next(&snapshot), crate::jobs::Step::Wait(_))
         });
         assert_eq!(waits, [true, true, false]);
     }
@@ -128,9 +128,9 @@ mod tests {
             let turn = Turn { timeout_s: 60, ..Turn::default() }.at(stage, Time::from_s(5));
             let mut cib = empty();
             turn.store(&mut cib);
-            let mut seen = seen(&cib);
-            seen.observe_ages(&mut ages, base::Time::from_millis(second * 1000));
-            seen.is_stuck(&turn)
+            let mut snapshot = snapshot(&cib);
+            snapshot.observe_ages(&mut ages, base::Time::from_millis(second * 1000));
+            snapshot.is_stuck(&turn)
         };
         assert_eq!([100, 160, 161].map(|it| is_stuck(Stage::Draining, it)), [false, false, true]);
         assert_eq!([162, 223].map(|it| is_stuck(Stage::Working, it)), [false, true]);

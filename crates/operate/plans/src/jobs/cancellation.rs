@@ -8,7 +8,7 @@ use super::failover_test::FailoverTest;
 use super::relocation::Relocation;
 use super::trial::Trial;
 use super::unit_tasks::UnitTasks;
-use super::{Seen, Step, turns};
+use super::{ClusterSnapshot, Step, turns};
 use crate::error::{Error, ErrorKind, Result};
 
 const NOT_MADE: &str = "The change is not made, and its resources may run again.";
@@ -26,28 +26,33 @@ impl Cancellation {
     ///
     /// # Errors
     /// The job cannot be undone, or work on its node is in progress. With `is_forced`, it ends anyway.
-    pub fn of(seen: &Seen, name: &str, is_forced: bool) -> Result<Cancellation> {
+    pub fn of(snapshot: &ClusterSnapshot, name: &str, is_forced: bool) -> Result<Cancellation> {
         let done = |step, result: &str| Ok(Cancellation { step, result: result.into() });
-        let removal = |why| Cancellation::removal(seen, name, is_forced, why);
-        if let (FailoverTest::NAME, Ok(Some(test))) = (name, FailoverTest::of(&seen.cib)) {
+        let removal = |why| Cancellation::removal(snapshot, name, is_forced, why);
+        if let (FailoverTest::NAME, Ok(Some(test))) = (name, FailoverTest::of(&snapshot.cib)) {
             let result =
                 format!("The test ends, and {} returns to {}.", test.resource, test.origin);
-            return done(test.finish(seen, None), &result);
+            return done(test.finish(snapshot, None), &result);
         }
-        if let (Deletion::NAME, Ok(Some(job))) = (name, Deletion::of(&seen.cib)) {
-            return done(job.cancel(seen), NOT_MADE);
+        if let (Deletion::NAME, Ok(Some(job))) = (name, Deletion::of(&snapshot.cib)) {
+            return done(job.cancel(snapshot), NOT_MADE);
         }
-        match (name, Turn::of(&seen.cib), Trial::of(&seen.cib), Relocation::of(&seen.cib)) {
+        match (
+            name,
+            Turn::of(&snapshot.cib),
+            Trial::of(&snapshot.cib),
+            Relocation::of(&snapshot.cib),
+        ) {
             (Turn::NAME, Ok(Some(turn)), ..) => {
-                let step = Step::Change(Vec::new(), turns::cancel(&turn, seen, is_forced)?);
+                let step = Step::Change(Vec::new(), turns::cancel(&turn, snapshot, is_forced)?);
                 let standby = if turn.keeps_standby { "" } else { ", and so has its standby" };
                 done(step, &format!("The turn of {} has ended{standby}.", turn.node))
             }
             (Trial::NAME, _, Ok(Some(trial)), _) if !trial.is_committed() => {
-                done(trial.cancel(seen), NOT_MADE)
+                done(trial.cancel(snapshot), NOT_MADE)
             }
             (Trial::NAME, _, Ok(Some(trial)), _) if !trial.is_reverted() => {
-                let step = trial.cancel(seen);
+                let step = trial.cancel(snapshot);
                 if matches!(&step, Step::Change(_, cib) if matches!(Trial::of(cib), Ok(Some(_)))) {
                     return done(step, "The change is reverted.");
                 }
@@ -55,7 +60,7 @@ impl Cancellation {
             }
             (Trial::NAME, _, Ok(Some(_)), _) => removal("the change is already being reverted"),
             (Relocation::NAME, .., Ok(Some(job))) => {
-                done(job.cancel(seen), "The constraints of the move are removed.")
+                done(job.cancel(snapshot), "The constraints of the move are removed.")
             }
             (UnitTasks::NAME, ..) => removal("a unit may stay stopped, or enabled at boot"),
             _ => removal("this user or this release cannot read the job"),
@@ -63,12 +68,17 @@ impl Cancellation {
     }
 
     /// Removes a job that cannot be undone, for the reason `why`.
-    fn removal(seen: &Seen, name: &str, is_forced: bool, why: &str) -> Result<Cancellation> {
+    fn removal(
+        snapshot: &ClusterSnapshot,
+        name: &str,
+        is_forced: bool,
+        why: &str,
+    ) -> Result<Cancellation> {
         if !is_forced {
             let detail = format!("nothing was changed: {why}. --force removes the job as it is");
             return Err(Error::new(ErrorKind::Refused, detail));
         }
-        let step = Step::edit(seen, |cib| status::jobs::remove(cib, name));
+        let step = Step::edit(snapshot, |cib| status::jobs::remove(cib, name));
         Ok(Cancellation { step, result: "The job is removed. Nothing was undone.".into() })
     }
 }

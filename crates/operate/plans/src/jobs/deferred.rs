@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use status::jobs;
 use xml::Element;
 
-use crate::Seen;
+use crate::ClusterSnapshot;
 use crate::jobs::stops::{Progress, Stops};
 use crate::objects::differing;
 
@@ -20,7 +20,7 @@ pub(crate) struct Deferred {
 }
 
 pub(crate) enum Next {
-    /// The text follows "Waiting for".
+    /// The text says what the job waits for, such as "db to stop on n1".
     Wait(String),
     /// The CIB with the change, and without the marks.
     Commit(Element),
@@ -60,13 +60,13 @@ impl Deferred {
         self.merged(cib).is_some_and(|it| cib::diff::same(&it, cib))
     }
 
-    pub fn next(&self, seen: &Seen) -> Next {
-        match self.stops.progress(seen) {
+    pub fn next(&self, snapshot: &ClusterSnapshot) -> Next {
+        match self.stops.progress(snapshot) {
             Progress::Waiting(what) => return Next::Wait(what),
             Progress::Blocked(it) | Progress::Enabled(it) => return Next::Abandon(it.why),
             Progress::Stopped => {}
         }
-        let cib = self.stops.unmarked(&seen.cib);
+        let cib = self.stops.unmarked(&snapshot.cib);
         let is_valid =
             |it: &Element| schema::validate(it).is_ok() || schema::validate(&cib).is_err();
         let Some(merged) = self.merged(&cib).filter(is_valid) else {

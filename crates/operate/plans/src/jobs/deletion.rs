@@ -9,7 +9,7 @@ use status::jobs::Job;
 use status::model::Time;
 use xml::Element;
 
-use crate::Seen;
+use crate::ClusterSnapshot;
 use crate::error::{Error, ErrorKind, Result};
 use crate::jobs::deferred::{Deferred, Next};
 use crate::jobs::stops::Stops;
@@ -33,39 +33,39 @@ impl Job for Deletion {
 }
 
 impl Deletion {
-    /// The job that stops these resources, and then changes the CIB of `seen` to `wanted`. Also
+    /// The job that stops these resources, and then changes the CIB of `snapshot` to `wanted`. Also
     /// returns the CIB that begins the stops; the caller stores the job in it.
     pub fn begin(
-        seen: &Seen,
+        snapshot: &ClusterSnapshot,
         (resources, wanted): (Vec<String>, &Element),
         force: Force,
         timeout_s: u32,
     ) -> (Deletion, Element) {
-        let stops = Stops::new(resources, &seen.cib, seen.now, timeout_s);
-        let marked = stops.marked(&seen.cib);
-        (Deletion(Deferred::new(stops, (&seen.cib, wanted), force)), marked)
+        let stops = Stops::new(resources, &snapshot.cib, snapshot.now, timeout_s);
+        let marked = stops.marked(&snapshot.cib);
+        (Deletion(Deferred::new(stops, (&snapshot.cib, wanted), force)), marked)
     }
 
-    pub fn next(&self, seen: &Seen) -> Step {
-        self.step(seen, self.0.next(seen))
+    pub fn next(&self, snapshot: &ClusterSnapshot) -> Step {
+        self.step(snapshot, self.0.next(snapshot))
     }
 
     /// Lets the resources run again, without the change.
-    pub fn cancel(&self, seen: &Seen) -> Step {
-        self.end(seen, self.0.stops.unmarked(&seen.cib))
+    pub fn cancel(&self, snapshot: &ClusterSnapshot) -> Step {
+        self.end(snapshot, self.0.stops.unmarked(&snapshot.cib))
     }
 
-    fn step(&self, seen: &Seen, next: Next) -> Step {
+    fn step(&self, snapshot: &ClusterSnapshot, next: Next) -> Step {
         match next {
             Next::Wait(what) => Step::Wait(what),
-            Next::Commit(cib) => self.end(seen, cib),
-            Next::Abandon(_) => self.cancel(seen),
+            Next::Commit(cib) => self.end(snapshot, cib),
+            Next::Abandon(_) => self.cancel(snapshot),
         }
     }
 
-    fn end(&self, seen: &Seen, mut cib: Element) -> Step {
-        if self.is_stored(&seen.cib) {
-            Deletion::confine(&seen.cib, &mut cib);
+    fn end(&self, snapshot: &ClusterSnapshot, mut cib: Element) -> Step {
+        if self.is_stored(&snapshot.cib) {
+            Deletion::confine(&snapshot.cib, &mut cib);
             Deletion::remove(&mut cib);
         }
         Step::Change(Vec::new(), cib)
@@ -98,25 +98,25 @@ impl Begun {
         let (deletion, change) = (&self.deletion, &self.deletion.0);
         let (mut why, mut is_written) = (None, false);
         while !is_written {
-            if change.stops.is_overdue(&watch.seen) {
+            if change.stops.is_overdue(&watch.snapshot) {
                 let detail = format!("The stop of {} has not ended in time.", self.names());
                 return Err(Error::new(ErrorKind::Busy, detail)
                     .with_help("`quorate status` shows why, and `quorate jobs` what is left."));
             }
-            if !self.is_stored || deletion.is_stored(&watch.seen.cib) {
-                let next = change.next(&watch.seen);
+            if !self.is_stored || deletion.is_stored(&watch.snapshot.cib) {
+                let next = change.next(&watch.snapshot);
                 if let Next::Abandon(it) = &next {
                     why = Some(it.clone());
                 }
                 let commits = matches!(next, Next::Commit(_));
-                match deletion.step(&watch.seen, next) {
+                match deletion.step(&watch.snapshot, next) {
                     Step::Wait(what) => waiting(&what),
                     Step::Change(_, cib) => is_written = watch.write(&cib)?,
                 }
                 if is_written && commits {
                     return Ok(());
                 }
-            } else if Deletion::of(&watch.seen.cib).is_ok() {
+            } else if Deletion::of(&watch.snapshot.cib).is_ok() {
                 break;
             } else {
                 // Access control hides the job from a user who may not read all objects.
@@ -124,7 +124,7 @@ impl Begun {
             }
             watch.update()?;
         }
-        match change.is_committed(&watch.seen.cib) {
+        match change.is_committed(&watch.snapshot.cib) {
             true => Ok(()),
             false => Err(Error::new(ErrorKind::Conflict, change.failure(why))),
         }

@@ -22,9 +22,9 @@ pub use route::{Finding, Route, active_node};
 
 use self::route::{can_take, leaves};
 use crate::error::{Error, ErrorKind, Result};
-use crate::jobs::seen::Count;
+use crate::jobs::snapshot::Count;
 use crate::jobs::{OVERDUE_S, Step, after, turns};
-use crate::{Effect, Seen, pairs, staying};
+use crate::{ClusterSnapshot, Effect, pairs, staying};
 
 /// The command must send the service on within this time.
 pub const REST_MAX_S: u32 = 20;
@@ -102,36 +102,41 @@ impl FailoverTest {
     ///
     /// # Errors
     /// The route is no longer valid.
-    pub fn begin(seen: &Seen, route: &Route, owner: &str, timeout_s: u32) -> Result<Element> {
-        if Route::of(seen, &route.resource)? != *route {
+    pub fn begin(
+        snapshot: &ClusterSnapshot,
+        route: &Route,
+        owner: &str,
+        timeout_s: u32,
+    ) -> Result<Element> {
+        if Route::of(snapshot, &route.resource)? != *route {
             let detail = "The cluster has changed since the plan was made. Nothing was moved.";
             return Err(Error::new(ErrorKind::Outdated, detail));
         }
         let mut test = FailoverTest {
             resource: route.resource.clone(),
             origin: route.origin.clone(),
-            began: seen.now,
+            began: snapshot.now,
             stage: Stage::Resting,
-            since: seen.now,
+            since: snapshot.now,
             timeout_s,
             involved: Vec::new(),
             preferred: None,
             failures: Vec::new(),
             result: None,
         };
-        leaves(seen, &route.resource).into_iter().for_each(|it| test.involve(seen, it));
+        leaves(snapshot, &route.resource).into_iter().for_each(|it| test.involve(snapshot, it));
         let turn = Turn {
             node: route.origin.clone(),
-            since: seen.now,
+            since: snapshot.now,
             timeout_s: test.limit_s(),
             keeps_standby: true,
             holder: Holder::Test,
             progress: Progress::Untouched,
             ..Turn::default()
         };
-        let mut cib = seen.cib.clone();
-        turn.at(turn::Stage::Working, seen.now).store_as(&mut cib, owner, seen.now);
-        test.store_as(&mut cib, owner, seen.now);
+        let mut cib = snapshot.cib.clone();
+        turn.at(turn::Stage::Working, snapshot.now).store_as(&mut cib, owner, snapshot.now);
+        test.store_as(&mut cib, owner, snapshot.now);
         Ok(cib)
     }
 
@@ -139,128 +144,136 @@ impl FailoverTest {
         self.timeout_s.saturating_add(OVERDUE_S)
     }
 
-    fn involve(&mut self, seen: &Seen, it: &Resource) {
+    fn involve(&mut self, snapshot: &ClusterSnapshot, it: &Resource) {
         if !it.fence_device && self.involved.iter().all(|known| known.count.resource != it.id) {
             self.involved.push(Involved {
                 count: Count::of(it),
-                promotable: turns::replicas(seen, it).promotable,
+                promotable: turns::replicas(snapshot, it).promotable,
                 failures: it.failures.iter().map(|it| (it.node.clone(), it.at)).collect(),
             });
         }
     }
 
     /// For the command, while the test rests.
-    pub fn move_to(&self, seen: &Seen, node: &str) -> Step {
-        if !can_take(seen, &self.resource, node) {
-            return self.fail(seen, Finding::new(node, "It can no longer take the service."));
+    pub fn move_to(&self, snapshot: &ClusterSnapshot, node: &str) -> Step {
+        if !can_take(snapshot, &self.resource, node) {
+            return self.fail(snapshot, Finding::new(node, "It can no longer take the service."));
         }
-        let (mut next, mut moved) = (self.clone(), seen.cib.clone());
-        self.prefer(seen, &mut moved, Some(node));
-        let Forecast { changes, given_up, .. } = staying::reaction(&moved, seen.now);
-        let others = changes.iter().filter_map(|it| seen.model.resource(&it.resource));
-        others.for_each(|it| next.involve(seen, it));
+        let (mut next, mut moved) = (self.clone(), snapshot.cib.clone());
+        self.prefer(snapshot, &mut moved, Some(node));
+        let Forecast { changes, given_up, .. } = staying::reaction(&moved, snapshot.now);
+        let others = changes.iter().filter_map(|it| snapshot.model.resource(&it.resource));
+        others.for_each(|it| next.involve(snapshot, it));
         // An expendable resource may give way to the service.
-        let own = leaves(seen, &self.resource);
+        let own = leaves(snapshot, &self.resource);
         next.involved.retain(|Involved { count: Count { resource, .. }, .. }| {
             given_up.iter().all(|it| it != resource) || own.iter().any(|it| it.id == *resource)
         });
-        next.enter(seen, Stage::Moving(node.into()), Some(node))
+        next.enter(snapshot, Stage::Moving(node.into()), Some(node))
     }
 
     /// For the command, which then fences the active node.
-    pub fn before_fencing(&self, seen: &Seen, node: &str) -> Step {
+    pub fn before_fencing(&self, snapshot: &ClusterSnapshot, node: &str) -> Step {
         // The preference stays, or the service could leave before the fencing.
-        self.clone().enter(seen, Stage::Fencing(node.into()), Some(node))
+        self.clone().enter(snapshot, Stage::Fencing(node.into()), Some(node))
     }
 
-    pub fn fail(&self, seen: &Seen, failure: Finding) -> Step {
+    pub fn fail(&self, snapshot: &ClusterSnapshot, failure: Finding) -> Step {
         let mut next = self.clone();
         next.failures.push(failure);
-        next.finish(seen, Some(TestResult::Failed))
+        next.finish(snapshot, Some(TestResult::Failed))
     }
 
     /// Returns the service. Without a result, this cancels the test.
-    pub fn finish(&self, seen: &Seen, result: Option<TestResult>) -> Step {
+    pub fn finish(&self, snapshot: &ClusterSnapshot, result: Option<TestResult>) -> Step {
         let next = FailoverTest { result: self.result.or(result), ..self.clone() };
-        next.enter(seen, Stage::Returning { has_cleared: false }, self.way_back(seen))
+        next.enter(snapshot, Stage::Returning { has_cleared: false }, self.way_back(snapshot))
     }
 
     /// A preference would even promote a replica that its agent rejects.
-    fn way_back(&self, seen: &Seen) -> Option<&str> {
-        can_take(seen, &self.resource, &self.origin).then_some(&*self.origin)
+    fn way_back(&self, snapshot: &ClusterSnapshot) -> Option<&str> {
+        can_take(snapshot, &self.resource, &self.origin).then_some(&*self.origin)
     }
 
     /// The next step. Any node may perform it.
-    pub fn next(&self, seen: &Seen) -> Step {
-        if !seen.can_decide() {
-            return Step::Wait(seen.activity());
+    pub fn next(&self, snapshot: &ClusterSnapshot) -> Step {
+        if !snapshot.can_decide() {
+            return Step::Wait(snapshot.activity());
         }
-        let is_late = self.has_lasted(seen, self.timeout_s);
-        let is_lost = is_late || self.is_idle_for(seen, LOST_S);
-        let (id, active) = (&self.resource, active_node(seen, &self.resource));
-        let rest = || self.clone().enter(seen, Stage::Resting, self.preferred.as_deref());
-        match (&self.stage, self.new_failures(seen).next()) {
-            (Stage::Ended, _) => Step::edit(seen, |cib| self.end(seen, cib)),
-            _ if self.is_overruled(seen) => self.clone().enter(seen, Stage::Ended, None),
-            (Stage::Returning { has_cleared }, _) => self.returning(seen, *has_cleared),
-            (_, Some(failure)) => self.fail(seen, Finding::of(failure)),
-            _ if own_turn(&seen.cib).is_none() => self.finish(seen, None),
-            (Stage::Resting, _) if self.has_lasted(seen, REST_MAX_S) => self.finish(seen, None),
+        let is_late = self.has_lasted(snapshot, self.timeout_s);
+        let is_lost = is_late || self.is_idle_for(snapshot, LOST_S);
+        let (id, active) = (&self.resource, active_node(snapshot, &self.resource));
+        let rest = || self.clone().enter(snapshot, Stage::Resting, self.preferred.as_deref());
+        match (&self.stage, self.new_failures(snapshot).next()) {
+            (Stage::Ended, _) => Step::edit(snapshot, |cib| self.end(snapshot, cib)),
+            _ if self.is_overruled(snapshot) => self.clone().enter(snapshot, Stage::Ended, None),
+            (Stage::Returning { has_cleared }, _) => self.returning(snapshot, *has_cleared),
+            (_, Some(failure)) => self.fail(snapshot, Finding::of(failure)),
+            _ if own_turn(&snapshot.cib).is_none() => self.finish(snapshot, None),
+            (Stage::Resting, _) if self.has_lasted(snapshot, REST_MAX_S) => {
+                self.finish(snapshot, None)
+            }
             (Stage::Resting, _) => Step::Wait("the command".into()),
-            (Stage::Moving(node), _) if !turns::is_online(seen, node) => {
-                self.fail(seen, Finding::new(node, "It has left the cluster."))
+            (Stage::Moving(node), _) if !turns::is_online(snapshot, node) => {
+                self.fail(snapshot, Finding::new(node, "It has left the cluster."))
             }
             (Stage::Fencing(node), _)
-                if active.is_some_and(|it| it != node) && !self.is_down(seen) =>
+                if active.is_some_and(|it| it != node) && !self.is_down(snapshot) =>
             {
-                self.clone().enter(seen, Stage::Rejoining(node.clone()), None)
+                self.clone().enter(snapshot, Stage::Rejoining(node.clone()), None)
             }
-            (Stage::Fencing(node), _) if is_late || is_lost && active.is_none() => {
-                self.fail(seen, Finding::new(node, format!("No other node has taken {id} over.")))
-            }
+            (Stage::Fencing(node), _) if is_late || is_lost && active.is_none() => self
+                .fail(snapshot, Finding::new(node, format!("No other node has taken {id} over."))),
             (Stage::Fencing(_), _) => Step::Wait(format!("{id} to run on another node")),
-            (Stage::Rejoining(node), _) if !turns::is_online(seen, node) => match is_late {
-                true => self
-                    .fail(seen, Finding::new(node, "It has not joined again after its fencing.")),
+            (Stage::Rejoining(node), _) if !turns::is_online(snapshot, node) => match is_late {
+                true => self.fail(
+                    snapshot,
+                    Finding::new(node, "It has not joined again after its fencing."),
+                ),
                 false => Step::Wait(format!("{node} to join the cluster again")),
             },
             (Stage::Moving(node) | Stage::Rejoining(node), _) => {
                 let is_away = matches!(self.stage, Stage::Moving(_)) && active != Some(node);
-                match is_away.then(|| format!("{id} to run on {node}")).or_else(|| self.lack(seen))
+                match is_away
+                    .then(|| format!("{id} to run on {node}"))
+                    .or_else(|| self.lack(snapshot))
                 {
                     Some(what) if is_lost => self.fail(
-                        seen,
+                        snapshot,
                         Finding::new(node, format!("The test has timed out waiting for {what}.")),
                     ),
                     Some(what) => Step::Wait(what),
-                    None if is_late || self.is_idle_for(seen, SETTLE_S) => rest(),
+                    None if is_late || self.is_idle_for(snapshot, SETTLE_S) => rest(),
                     None => Step::Wait(format!("{id} to keep running")),
                 }
             }
         }
     }
 
-    fn returning(&self, seen: &Seen, has_cleared: bool) -> Step {
-        let (origin, is_late) = (&*self.origin, self.has_lasted(seen, self.timeout_s));
-        let is_back = active_node(seen, &self.resource) == Some(origin) && !self.is_down(seen);
-        let is_settled = self.is_idle_for(seen, SETTLE_S);
+    fn returning(&self, snapshot: &ClusterSnapshot, has_cleared: bool) -> Step {
+        let (origin, is_late) = (&*self.origin, self.has_lasted(snapshot, self.timeout_s));
+        let is_back =
+            active_node(snapshot, &self.resource) == Some(origin) && !self.is_down(snapshot);
+        let is_settled = self.is_idle_for(snapshot, SETTLE_S);
         let cleanup = |it: &model::Failure| Effect::Cleanup {
             resource: Some(it.resource.clone()),
             node: Some(it.node.clone()),
         };
-        let cleanups = Vec::from_iter(self.new_failures(seen).map(cleanup));
+        let cleanups = Vec::from_iter(self.new_failures(snapshot).map(cleanup));
         // An agent's "not configured" on one node keeps a resource off all nodes.
-        if !has_cleared && !cleanups.is_empty() && (is_settled || is_late) && self.is_down(seen) {
-            let is_promotable = seen.model.resource(&self.resource).is_some_and(|it| it.promotable);
-            let to = if is_promotable { self.way_back(seen) } else { Some(origin) };
-            let cib = self.clone().stored(seen, Stage::Returning { has_cleared: true }, to);
+        if !has_cleared && !cleanups.is_empty() && (is_settled || is_late) && self.is_down(snapshot)
+        {
+            let is_promotable =
+                snapshot.model.resource(&self.resource).is_some_and(|it| it.promotable);
+            let to = if is_promotable { self.way_back(snapshot) } else { Some(origin) };
+            let cib = self.clone().stored(snapshot, Stage::Returning { has_cleared: true }, to);
             return Step::Change(cleanups, cib);
         }
-        if self.preferred.is_none() && self.way_back(seen).is_some() {
-            return self.clone().enter(seen, self.stage.clone(), Some(origin));
+        if self.preferred.is_none() && self.way_back(snapshot).is_some() {
+            return self.clone().enter(snapshot, self.stage.clone(), Some(origin));
         }
         let is_hopeless =
-            self.is_idle_for(seen, LOST_S) || is_settled && !turns::is_online(seen, origin);
+            self.is_idle_for(snapshot, LOST_S) || is_settled && !turns::is_online(snapshot, origin);
         if !(is_back && is_settled || is_hopeless || is_late) {
             return Step::Wait(format!("{} to run on {origin} again", self.resource));
         }
@@ -269,10 +282,10 @@ impl FailoverTest {
             next.failures.push(Finding::new(origin, "The service has not returned to it."));
             next.result = Some(TestResult::Failed);
         }
-        next.enter(seen, Stage::Ended, None)
+        next.enter(snapshot, Stage::Ended, None)
     }
 
-    fn end(&self, seen: &Seen, cib: &mut Element) {
+    fn end(&self, snapshot: &ClusterSnapshot, cib: &mut Element) {
         let mut tops = cib.child_or_new("configuration").child_or_new("resources").children_mut();
         if let Some((resource, result)) =
             tops.find(|it| it.id() == Some(&self.resource)).zip(self.result)
@@ -281,7 +294,7 @@ impl FailoverTest {
             pairs::put(resource, pairs::META, last_test::ATTRIBUTE, Some(&value));
         }
         drop(tops);
-        FailoverTest::confine(&seen.cib, cib);
+        FailoverTest::confine(&snapshot.cib, cib);
         FailoverTest::remove(cib);
         if own_turn(cib).is_some() {
             Turn::remove(cib);
@@ -289,10 +302,10 @@ impl FailoverTest {
     }
 
     /// Whether an administrator has stopped, unmanaged or moved the service.
-    fn is_overruled(&self, seen: &Seen) -> bool {
-        seen.enabled(&self.resource).is_none()
-            || !seen.is_managed(&self.resource)
-            || !self.owns_constraint(&seen.cib)
+    fn is_overruled(&self, snapshot: &ClusterSnapshot) -> bool {
+        snapshot.enabled(&self.resource).is_none()
+            || !snapshot.is_managed(&self.resource)
+            || !self.owns_constraint(&snapshot.cib)
     }
 
     fn owns_constraint(&self, cib: &Element) -> bool {
@@ -300,29 +313,35 @@ impl FailoverTest {
             == self.preferred.as_deref().map(Some)
     }
 
-    fn each<'a>(&'a self, seen: &'a Seen) -> impl Iterator<Item = (&'a Involved, &'a Resource)> {
-        self.involved.iter().filter_map(|it| Some((it, seen.enabled(&it.count.resource)?)))
+    fn each<'a>(
+        &'a self,
+        snapshot: &'a ClusterSnapshot,
+    ) -> impl Iterator<Item = (&'a Involved, &'a Resource)> {
+        self.involved.iter().filter_map(|it| Some((it, snapshot.enabled(&it.count.resource)?)))
     }
 
-    fn new_failures<'a>(&'a self, seen: &'a Seen) -> impl Iterator<Item = &'a model::Failure> {
-        self.each(seen).flat_map(|(was, now)| {
+    fn new_failures<'a>(
+        &'a self,
+        snapshot: &'a ClusterSnapshot,
+    ) -> impl Iterator<Item = &'a model::Failure> {
+        self.each(snapshot).flat_map(|(was, now)| {
             now.failures.iter().filter(|it| !was.failures.contains(&(it.node.clone(), it.at)))
         })
     }
 
-    fn is_down(&self, seen: &Seen) -> bool {
-        self.each(seen).any(|(was, now)| Count::of(now).is_down_compared_with(&was.count))
+    fn is_down(&self, snapshot: &ClusterSnapshot) -> bool {
+        self.each(snapshot).any(|(was, now)| Count::of(now).is_down_compared_with(&was.count))
     }
 
-    /// What is not yet as it was before the test, to follow "Waiting for".
-    fn lack(&self, seen: &Seen) -> Option<String> {
+    /// What is not yet as it was before the test, as a phrase that completes "Waiting for".
+    fn lack(&self, snapshot: &ClusterSnapshot) -> Option<String> {
         let lacks = |(was, now): &(&Involved, &Resource)| {
             Count::of(now).running < was.count.running
                 || Count::of(now).promoted < was.count.promoted
-                || turns::replicas(seen, now).promotable < was.promotable
+                || turns::replicas(snapshot, now).promotable < was.promotable
                 || now.state == ResourceState::Starting
         };
-        let (_, it) = self.each(seen).find(lacks)?;
+        let (_, it) = self.each(snapshot).find(lacks)?;
         Some(format!(
             "{} to {}",
             it.id,
@@ -330,34 +349,36 @@ impl FailoverTest {
         ))
     }
 
-    fn has_lasted(&self, seen: &Seen, seconds: u32) -> bool {
-        seen.has_lasted(self.since, seconds)
+    fn has_lasted(&self, snapshot: &ClusterSnapshot, seconds: u32) -> bool {
+        snapshot.has_lasted(self.since, seconds)
     }
 
-    fn is_idle_for(&self, seen: &Seen, seconds: u32) -> bool {
-        self.has_lasted(seen, seconds) && seen.is_idle_for(Duration::from_secs(seconds.into()))
+    fn is_idle_for(&self, snapshot: &ClusterSnapshot, seconds: u32) -> bool {
+        self.has_lasted(snapshot, seconds)
+            && snapshot.is_idle_for(Duration::from_secs(seconds.into()))
     }
 
-    fn prefer(&self, seen: &Seen, cib: &mut Element, node: Option<&str>) {
+    fn prefer(&self, snapshot: &ClusterSnapshot, cib: &mut Element, node: Option<&str>) {
         if self.owns_constraint(cib) && self.preferred.as_deref() != node {
-            let is_promotable = seen.model.resource(&self.resource).is_some_and(|it| it.promotable);
+            let is_promotable =
+                snapshot.model.resource(&self.resource).is_some_and(|it| it.promotable);
             moves::set_preference(cib, &self.resource, node, is_promotable);
         }
     }
 
-    fn stored(self, seen: &Seen, stage: Stage, node: Option<&str>) -> Element {
-        let mut cib = seen.cib.clone();
-        self.prefer(seen, &mut cib, node);
-        FailoverTest::confine(&seen.cib, &mut cib);
+    fn stored(self, snapshot: &ClusterSnapshot, stage: Stage, node: Option<&str>) -> Element {
+        let mut cib = snapshot.cib.clone();
+        self.prefer(snapshot, &mut cib, node);
+        FailoverTest::confine(&snapshot.cib, &mut cib);
         if let Some(turn) = own_turn(&cib) {
-            turn.at(turn::Stage::Working, seen.now).store(&mut cib);
+            turn.at(turn::Stage::Working, snapshot.now).store(&mut cib);
         }
-        FailoverTest { stage, since: seen.now, preferred: node.map(Into::into), ..self }
+        FailoverTest { stage, since: snapshot.now, preferred: node.map(Into::into), ..self }
             .store(&mut cib);
         cib
     }
 
-    fn enter(self, seen: &Seen, stage: Stage, node: Option<&str>) -> Step {
-        Step::Change(Vec::new(), self.stored(seen, stage, node))
+    fn enter(self, snapshot: &ClusterSnapshot, stage: Stage, node: Option<&str>) -> Step {
+        Step::Change(Vec::new(), self.stored(snapshot, stage, node))
     }
 }

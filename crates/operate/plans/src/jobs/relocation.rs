@@ -8,10 +8,10 @@ use status::model::{Node, Resource, Time};
 use xml::Element;
 
 use crate::error::{Error, ErrorKind, Result};
-use crate::jobs::seen::Count;
+use crate::jobs::snapshot::Count;
 use crate::jobs::trial::Trial;
 use crate::jobs::{OVERDUE_S, QUIET, Step, after};
-use crate::{Seen, staying};
+use crate::{ClusterSnapshot, staying};
 
 const CONSTRAINTS: [&str; 2] = ["configuration", "constraints"];
 /// The constraints are removed after this time, even if the cluster is not idle.
@@ -25,9 +25,9 @@ pub struct Relocation {
 }
 
 /// Whether `id` is `resource`, or inside it.
-fn is_part(seen: &Seen, id: &str, resource: &str) -> bool {
-    let parent = |it: &&Resource| seen.model.resource(it.parent.as_ref()?);
-    std::iter::successors(seen.model.resource(id), parent).any(|it| it.id == resource)
+fn is_part(snapshot: &ClusterSnapshot, id: &str, resource: &str) -> bool {
+    let parent = |it: &&Resource| snapshot.model.resource(it.parent.as_ref()?);
+    std::iter::successors(snapshot.model.resource(id), parent).any(|it| it.id == resource)
 }
 
 /// The constraint of a move outweighs a missing or negative promotion score, with which an agent
@@ -35,18 +35,24 @@ fn is_part(seen: &Seen, id: &str, resource: &str) -> bool {
 ///
 /// # Errors
 /// The agent has not allowed a promotion on `node`.
-pub(crate) fn require_promotion_score(seen: &Seen, resource: &str, node: &str) -> Result<()> {
+pub(crate) fn require_promotion_score(
+    snapshot: &ClusterSnapshot,
+    resource: &str,
+    node: &str,
+) -> Result<()> {
     let is_score = |name: &str| {
-        name.strip_prefix("master-").is_some_and(|id| is_part(seen, base_id(id), resource))
+        name.strip_prefix("master-").is_some_and(|id| is_part(snapshot, base_id(id), resource))
     };
     let are_positive = |node: &Node| {
         let scores = node.attributes.iter().filter(|(name, _)| is_score(name));
         scores.map(|(_, score)| !score.starts_with('-')).reduce(|all, it| all && it)
     };
-    let mut parts = seen.model.resources.iter().filter(|it| is_part(seen, &it.id, resource));
-    let is_promoted_by_constraints = seen.model.nodes.iter().all(|it| are_positive(it).is_none())
-        && parts.any(|it| Count::of(it).promoted > 0);
-    if seen.model.node(node).and_then(are_positive).unwrap_or(is_promoted_by_constraints) {
+    let mut parts =
+        snapshot.model.resources.iter().filter(|it| is_part(snapshot, &it.id, resource));
+    let is_promoted_by_constraints =
+        snapshot.model.nodes.iter().all(|it| are_positive(it).is_none())
+            && parts.any(|it| Count::of(it).promoted > 0);
+    if snapshot.model.node(node).and_then(are_positive).unwrap_or(is_promoted_by_constraints) {
         return Ok(());
     }
     let detail = format!(
@@ -83,31 +89,31 @@ fn text(constraint: &Element) -> String {
 }
 
 impl Relocation {
-    /// Makes the constraints temporary that `moved` has and `seen` lacks. Returns notes.
+    /// Makes the constraints temporary that `moved` has and `snapshot` lacks. Returns notes.
     ///
     /// # Errors
     /// The resource would not stay on its new node without them.
     pub fn begin(
-        seen: &Seen,
+        snapshot: &ClusterSnapshot,
         moved: &mut Element,
         resource: &str,
         owner: &str,
     ) -> Result<Vec<String>> {
         let mut all = Relocation::of(moved)?.map(|it| it.constraints).unwrap_or_default();
-        let is_new = |it: &&Element| constraints(&seen.cib).all(|old| old != *it);
+        let is_new = |it: &&Element| constraints(&snapshot.cib).all(|old| old != *it);
         all.extend(constraints(moved).filter(is_new).map(text));
-        let job = Relocation { constraints: all, deadline: after(seen.now, TIMEOUT_S) };
+        let job = Relocation { constraints: all, deadline: after(snapshot.now, TIMEOUT_S) };
         // The move may also unbalance the nodes, so that another resource moves.
-        let holds_others = staying::hold(moved, seen.now);
-        let mut later = Element::clone(&staying::reaction(moved, seen.now).end.cib);
+        let holds_others = staying::hold(moved, snapshot.now);
+        let mut later = Element::clone(&staying::reaction(moved, snapshot.now).end.cib);
         job.end(&mut later);
-        let needs_default = staying::hold(&mut later, seen.now);
-        let mut moves = staying::moves(&later, seen.now).into_iter();
-        let back = moves.find(|(id, _)| is_part(seen, id, resource)).map(|it| it.1);
+        let needs_default = staying::hold(&mut later, snapshot.now);
+        let mut moves = staying::moves(&later, snapshot.now).into_iter();
+        let back = moves.find(|(id, _)| is_part(snapshot, id, resource)).map(|it| it.1);
         let mut notes =
             Vec::from_iter((needs_default || holds_others).then(|| staying::NOTE.to_owned()));
         // A simulation cannot know the scores that an agent sets after a promotion.
-        if seen.model.resource(resource).is_some_and(|it| it.promotable) {
+        if snapshot.model.resource(resource).is_some_and(|it| it.promotable) {
             notes.extend(back.map(|node| {
                 format!("{resource} is promoted on {node} again, unless its agent changes the promotion scores.")
             }));
@@ -124,7 +130,7 @@ impl Relocation {
         if needs_default {
             staying::add_default(moved);
         }
-        job.store_as(moved, owner, seen.now);
+        job.store_as(moved, owner, snapshot.now);
         Ok(notes)
     }
 
@@ -136,18 +142,18 @@ impl Relocation {
     }
 
     /// Removes the constraints now. The resource stays where its scores then place it.
-    pub fn cancel(&self, seen: &Seen) -> Step {
-        Step::edit(seen, |cib| self.end(cib))
+    pub fn cancel(&self, snapshot: &ClusterSnapshot) -> Step {
+        Step::edit(snapshot, |cib| self.end(cib))
     }
 
-    pub fn next(&self, seen: &Seen) -> Step {
+    pub fn next(&self, snapshot: &ClusterSnapshot) -> Step {
         // The constraint also selects the first node of a new service.
-        let is_early = Trial::of(&seen.cib).ok().flatten().is_some_and(|it| it.delays_starts());
-        match !is_early && seen.is_idle_for(QUIET)
-            || seen.can_decide() && seen.has_passed(self.deadline, TIMEOUT_S)
+        let is_early = Trial::of(&snapshot.cib).ok().flatten().is_some_and(|it| it.delays_starts());
+        match !is_early && snapshot.is_idle_for(QUIET)
+            || snapshot.can_decide() && snapshot.has_passed(self.deadline, TIMEOUT_S)
         {
-            true => self.cancel(seen),
-            false => Step::Wait(seen.activity()),
+            true => self.cancel(snapshot),
+            false => Step::Wait(snapshot.activity()),
         }
     }
 }
@@ -158,7 +164,7 @@ mod tests {
     use admin::source::CibLocation;
 
     use super::*;
-    use crate::fixture::{running, seen, settled};
+    use crate::fixture::{running, settled, snapshot};
     use crate::{Local, Op, propose};
 
     /// The CIB when the move is over.
@@ -169,8 +175,8 @@ mod tests {
         let proposal = propose(&host, &cib, vec![op], Force::No, &|| false)?;
         let committed = cib::merge::merge(&proposal.read, &proposal.wanted, &cib).unwrap();
         let job = Relocation::of(&committed).unwrap().unwrap();
-        assert!(matches!(job.next(&seen(&committed)), Step::Wait(_)));
-        let idle = Seen { idle_for: Some(QUIET), ..seen(&settled(&committed, &[])) };
+        assert!(matches!(job.next(&snapshot(&committed)), Step::Wait(_)));
+        let idle = ClusterSnapshot { idle_for: Some(QUIET), ..snapshot(&settled(&committed, &[])) };
         let Step::Change(_, end) = job.next(&idle) else { panic!("the move does not end") };
         Ok(settled(&end, &[]))
     }
@@ -181,7 +187,7 @@ mod tests {
             "primitive a ocf:t:A\nprimitive b ocf:t:B\nlocation cli-ban-b-on-n3 b -inf: n3";
         for (to, expected) in [(Some("n2"), "n2"), (None, "n")] {
             let end = moved(cluster, "a", to).unwrap();
-            let node = seen(&end).model.resource("a").unwrap().instances[0].node.clone();
+            let node = snapshot(&end).model.resource("a").unwrap().instances[0].node.clone();
             assert!(node.starts_with(expected) && node != "n1", "{node}");
             assert_eq!(
                 Vec::from_iter(constraints(&end).filter_map(Element::id)),

@@ -20,7 +20,7 @@ use xml::Element;
 
 use crate::error::{Error, ErrorKind, Result};
 use crate::jobs::{OVERDUE_S, after, before};
-use crate::{NotRunning, Seen, prediction};
+use crate::{ClusterSnapshot, NotRunning, prediction};
 
 /// A resource that is still active after the cluster has been idle for this time cannot stop.
 const BLOCKED_AFTER: Duration = Duration::from_secs(5);
@@ -99,7 +99,7 @@ pub fn needed(cib: &Element, changed: &Element, now: Time) -> Result<Vec<String>
     if !is_in_use(cib, &ids, now) {
         return Ok(Vec::new());
     }
-    if !Seen::at("", now, cib.clone(), None, &Default::default()).can_decide() {
+    if !ClusterSnapshot::at("", now, cib.clone(), None, &Default::default()).can_decide() {
         return refused(
             format!("The change must stop {first} first, but the cluster has no quorum or no DC."),
             "Retry when `quorate status` shows both.",
@@ -182,7 +182,7 @@ pub(crate) struct Stops {
 
 #[derive(Debug, PartialEq)]
 pub(crate) enum Progress {
-    /// The text follows "Waiting for".
+    /// The text says what the job waits for, such as "db to stop on n1".
     Waiting(String),
     Stopped,
     /// The cluster does not stop this resource.
@@ -211,12 +211,12 @@ impl Stops {
     }
 
     /// Release 0.4.0 stores only the deadline.
-    fn age_s(&self, seen: &Seen) -> u64 {
-        seen.age_before(self.deadline, self.limit_s()).as_secs()
+    fn age_s(&self, snapshot: &ClusterSnapshot) -> u64 {
+        snapshot.age_before(self.deadline, self.limit_s()).as_secs()
     }
 
-    pub fn is_overdue(&self, seen: &Seen) -> bool {
-        self.age_s(seen) > self.limit_s().saturating_add(OVERDUE_S).into()
+    pub fn is_overdue(&self, snapshot: &ClusterSnapshot) -> bool {
+        self.age_s(snapshot) > self.limit_s().saturating_add(OVERDUE_S).into()
     }
 
     pub fn names(&self) -> String {
@@ -235,50 +235,52 @@ impl Stops {
         cib
     }
 
-    pub fn progress(&self, seen: &Seen) -> Progress {
-        if !seen.can_decide() {
-            return Progress::Waiting(seen.activity());
+    pub fn progress(&self, snapshot: &ClusterSnapshot) -> Progress {
+        if !snapshot.can_decide() {
+            return Progress::Waiting(snapshot.activity());
         }
-        if let Some(id) = self.resources.iter().find(|id| seen.enabled(id).is_some()) {
+        if let Some(id) = self.resources.iter().find(|id| snapshot.enabled(id).is_some()) {
             let why = format!("Another change has enabled {id} again.");
             return Progress::Enabled(NotRunning { resource: id.clone(), why });
         }
-        let all = self.resources.iter().filter_map(|id| seen.model.resource(id));
+        let all = self.resources.iter().filter_map(|id| snapshot.model.resource(id));
         let active = all.filter(|it| !it.instances.is_empty());
         // The resource whose stop runs or has failed keeps the others active.
         let first =
             active.max_by_key(|it| (it.state == ResourceState::Stopping, !it.failures.is_empty()));
         match first {
-            Some(it) if seen.is_idle_for(BLOCKED_AFTER) => {
+            Some(it) if snapshot.is_idle_for(BLOCKED_AFTER) => {
                 let id = &it.id;
                 let cause = match it.failures.is_empty() {
                     true => "It is unmanaged or in maintenance, or a failed stop blocks it.".into(),
-                    false => seen.explain(it).why,
+                    false => snapshot.explain(it).why,
                 };
                 let why = format!("The cluster cannot stop {id}. {cause}");
                 Progress::Blocked(NotRunning { resource: id.clone(), why })
             }
             Some(it) => Progress::Waiting(format!("{} to stop", it.id)),
-            None if seen.idle_for.is_some() || self.is_busy_with_others(seen) => Progress::Stopped,
+            None if snapshot.idle_for.is_some() || self.is_busy_with_others(snapshot) => {
+                Progress::Stopped
+            }
             None => Progress::Waiting("the cluster to become idle".into()),
         }
     }
 
     /// Whether each resource that is still active has failed to stop, and cannot get its node fenced.
-    pub fn has_only_failed_stops(&self, seen: &Seen) -> bool {
-        let all = self.resources.iter().filter_map(|id| seen.model.resource(id));
+    pub fn has_only_failed_stops(&self, snapshot: &ClusterSnapshot) -> bool {
+        let all = self.resources.iter().filter_map(|id| snapshot.model.resource(id));
         let mut active = all.filter(|it| !it.instances.is_empty());
-        !Values::without_rules(&seen.cib).get(&FENCING_ENABLED)
+        !Values::without_rules(&snapshot.cib).get(&FENCING_ENABLED)
             && active.all(|it| it.failures.iter().any(|it| it.task == "stop"))
     }
 
     /// Whether the CIB proves that no start or probe of these resources is in progress.
-    fn is_busy_with_others(&self, seen: &Seen) -> bool {
+    fn is_busy_with_others(&self, snapshot: &ClusterSnapshot) -> bool {
         const OPTION: &str = "record-pending";
         let mut settings =
-            seen.cib.child("configuration").into_iter().flat_map(Element::descendants);
-        self.age_s(seen) >= RECORDED_AFTER_S.into()
+            snapshot.cib.child("configuration").into_iter().flat_map(Element::descendants);
+        self.age_s(snapshot) >= RECORDED_AFTER_S.into()
             && !settings.any(|it| it.has(OPTION) || it.get("name") == Some(OPTION))
-            && !is_in_use(&seen.cib, &self.resources, seen.now)
+            && !is_in_use(&snapshot.cib, &self.resources, snapshot.now)
     }
 }

@@ -21,10 +21,10 @@ use self::scope::{Run, Scope};
 use self::stopping::Preparation;
 use crate::error::{Error, ErrorKind, Result};
 use crate::jobs::deferred::Next;
-use crate::jobs::seen::Count;
+use crate::jobs::snapshot::Count;
 use crate::jobs::stops::Stops;
 use crate::jobs::{OVERDUE_S, QUIET, Step, Watch, after};
-use crate::{Effect, NotRunning, Proposal, Seen, pairs};
+use crate::{ClusterSnapshot, Effect, NotRunning, Proposal, pairs};
 
 /// An agent may need a few monitors before it allows a promotion.
 const PROMOTION_WAIT: Duration = Duration::from_secs(30);
@@ -136,8 +136,9 @@ impl Job for Trial {
 
 /// How a trial has ended. The lists name the services that the change stopped.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Verdict {
+pub enum TrialOutcome {
     Kept,
+    /// `lost` caused the revert, and `still_lost` do not run after it either.
     Reverted {
         lost: Vec<NotRunning>,
         still_lost: Vec<NotRunning>,
@@ -151,38 +152,39 @@ pub enum Verdict {
 }
 
 impl Trial {
-    pub fn next(&self, seen: &Seen) -> Step {
+    pub fn next(&self, snapshot: &ClusterSnapshot) -> Step {
         // A partition without quorum knows nothing about the services.
-        if !seen.can_decide() {
-            return Step::Wait(seen.activity());
+        if !snapshot.can_decide() {
+            return Step::Wait(snapshot.activity());
         }
         if let Some(stops) = self.stops() {
-            return self.after_stops(seen, &stops);
+            return self.after_stops(snapshot, &stops);
         }
-        let judge = Judge::new(self, seen);
-        let is_late = seen.has_passed(self.deadline, self.limits.timeout_s);
+        let judge = Judge::new(self, snapshot);
+        let is_late = snapshot.has_passed(self.deadline, self.limits.timeout_s);
         let settle = Duration::from_secs(self.limits.settle_s.into()).max(QUIET);
         // The cluster may have been idle before this stage, and a quick restart can pass unobserved.
-        let age = seen.age_before(self.deadline, self.limits.timeout_s);
+        let age = snapshot.age_before(self.deadline, self.limits.timeout_s);
         let has_lasted = |idle: Duration, is_idle: bool| {
             let mut failed = judge.failed.iter().filter_map(|it| it.failure.at);
-            is_late || is_idle && age >= idle && failed.all(|at| seen.age(at) >= idle)
+            is_late || is_idle && age >= idle && failed.all(|at| snapshot.age(at) >= idle)
         };
         // Only the end of the trial waits for the slow actions of other services.
-        let is_due = |idle| has_lasted(idle, seen.is_idle_for(idle) || judge.is_stalled());
-        let wait =
-            |what: String| Step::Wait(if seen.idle_for.is_some() { what } else { seen.activity() });
+        let is_due = |idle| has_lasted(idle, snapshot.is_idle_for(idle) || judge.is_stalled());
+        let wait = |what: String| {
+            Step::Wait(if snapshot.idle_for.is_some() { what } else { snapshot.activity() })
+        };
         let revert = || {
             let (lost, cib) = judge.revert(is_late)?;
-            Some(self.reverting(seen, lost, cib))
+            Some(self.reverting(snapshot, lost, cib))
         };
         if self.stage == Stage::Reverted {
             if !is_due(Duration::ZERO) {
-                return Step::Wait(seen.activity());
+                return Step::Wait(snapshot.activity());
             }
             let mut next = Trial { stage: Stage::Cleared, cleanups: 0, ..self.clone() };
             next.to_clear.extend(judge.failed.iter().map(|it| it.run.clone()));
-            return next.clearing(seen);
+            return next.clearing(snapshot);
         }
         let is_checking = self.stage == Stage::Checking;
         if is_checking
@@ -191,9 +193,9 @@ impl Trial {
         {
             return step;
         }
-        if self.cleanups < CLEANUPS_MAX && !self.uncleared(seen).is_empty() {
+        if self.cleanups < CLEANUPS_MAX && !self.uncleared(snapshot).is_empty() {
             return match is_due(RESTART_WAIT * self.cleanups) {
-                true => self.clone().clearing(seen),
+                true => self.clone().clearing(snapshot),
                 false => wait("the cleanup of the failures".into()),
             };
         }
@@ -216,36 +218,38 @@ impl Trial {
         let rest = match is_checking {
             _ if judge.is_starting() => settle.max(PROMOTION_WAIT),
             // Waiting longer cannot change the verdict.
-            true if !judge.still_lost().is_empty() && self.reverted(&seen.cib).is_none() => grace,
+            true if !judge.still_lost().is_empty() && self.reverted(&snapshot.cib).is_none() => {
+                grace
+            }
             true => settle,
             false if judge.has_lost() => RESTART_WAIT,
             false => QUIET,
         };
-        match has_lasted(rest, seen.is_idle_for(rest)) {
-            true => Step::edit(seen, Trial::remove),
+        match has_lasted(rest, snapshot.is_idle_for(rest)) {
+            true => Step::edit(snapshot, Trial::remove),
             false if is_checking => {
                 wait(format!("the services to keep running for {} s", self.limits.settle_s))
             }
-            false => Step::Wait(seen.activity()),
+            false => Step::Wait(snapshot.activity()),
         }
     }
 
     /// Reverts the change now; [`next`](Self::next) then clears its failures. If a later change
     /// conflicts, the trial only ends.
-    pub fn cancel(&self, seen: &Seen) -> Step {
-        if self.is_reverted() || !seen.model.status.live {
-            return self.next(seen);
+    pub fn cancel(&self, snapshot: &ClusterSnapshot) -> Step {
+        if self.is_reverted() || !snapshot.model.status.live {
+            return self.next(snapshot);
         }
-        match self.reverted(&seen.cib).filter(|_| self.is_committed()) {
-            Some(cib) => self.reverting(seen, Vec::new(), cib),
-            None => self.abandon(seen),
+        match self.reverted(&snapshot.cib).filter(|_| self.is_committed()) {
+            Some(cib) => self.reverting(snapshot, Vec::new(), cib),
+            None => self.abandon(snapshot),
         }
     }
 
     /// Whether a revert must not wait for the command. Fencing erases the record of a failed stop,
     /// and the next node would then fail in the same way.
-    pub fn is_urgent(&self, seen: &Seen) -> bool {
-        self.stage == Stage::Checking && !self.stopping && Judge::new(self, seen).is_urgent()
+    pub fn is_urgent(&self, snapshot: &ClusterSnapshot) -> bool {
+        self.stage == Stage::Checking && !self.stopping && Judge::new(self, snapshot).is_urgent()
     }
 
     /// Whether the revert is decided.
@@ -274,19 +278,24 @@ impl Trial {
     }
 
     /// A new failure of the same resource is another run, so it is not cleared again.
-    fn uncleared(&self, seen: &Seen) -> Vec<Effect> {
-        let left = scope::failed(&seen.cib).map(|it| it.0).filter(|it| self.to_clear.contains(it));
+    fn uncleared(&self, snapshot: &ClusterSnapshot) -> Vec<Effect> {
+        let left =
+            scope::failed(&snapshot.cib).map(|it| it.0).filter(|it| self.to_clear.contains(it));
         left.map(|it| Effect::Cleanup { resource: Some(it.resource), node: Some(it.node) })
             .collect()
     }
 
-    fn clearing(self, seen: &Seen) -> Step {
-        let requests = self.uncleared(seen);
-        Trial { cleanups: self.cleanups + 1, ..self }.advanced(seen, seen.cib.clone(), requests)
+    fn clearing(self, snapshot: &ClusterSnapshot) -> Step {
+        let requests = self.uncleared(snapshot);
+        Trial { cleanups: self.cleanups + 1, ..self }.advanced(
+            snapshot,
+            snapshot.cib.clone(),
+            requests,
+        )
     }
 
-    fn advanced(self, seen: &Seen, mut cib: Element, requests: Vec<Effect>) -> Step {
-        Trial { deadline: after(seen.now, self.limits.timeout_s), ..self }.store(&mut cib);
+    fn advanced(self, snapshot: &ClusterSnapshot, mut cib: Element, requests: Vec<Effect>) -> Step {
+        Trial { deadline: after(snapshot.now, self.limits.timeout_s), ..self }.store(&mut cib);
         Step::Change(requests, cib)
     }
 }
@@ -300,31 +309,31 @@ pub fn follow(
     watch: &mut Watch,
     proposal: &Proposal,
     waiting: &mut dyn FnMut(&str),
-) -> Result<Verdict> {
+) -> Result<TrialOutcome> {
     let (mut last, mut why): (Option<Trial>, _) = (None, None);
     let is_same = |a: &Trial, b: &Trial| (&a.before, &a.after) == (&b.before, &b.after);
     let timeout_s = proposal.trial.unwrap_or_default().timeout_s;
     let (began, limit_s) =
         (Instant::now(), timeout_s.saturating_add(TAKEOVER_S).saturating_mul(STAGES));
     loop {
-        match Trial::of(&watch.seen.cib) {
+        match Trial::of(&watch.snapshot.cib) {
             Ok(Some(trial)) if last.as_ref().is_none_or(|last| is_same(&trial, last)) => {
-                if let Some(why) = trial.obstacle(&watch.seen) {
+                if let Some(why) = trial.obstacle(&watch.snapshot) {
                     return Err(Error::new(ErrorKind::Busy, why));
                 }
                 if let Stage::Preparing(it) = &trial.stage
-                    && let Next::Abandon(it) = it.change.next(&watch.seen)
+                    && let Next::Abandon(it) = it.change.next(&watch.snapshot)
                 {
                     why = Some(it);
                 }
-                watch.perform(trial.next(&watch.seen), waiting)?;
+                watch.perform(trial.next(&watch.snapshot), waiting)?;
                 last = Some(trial);
             }
             Ok(Some(other))
                 if other.is_correction
                     && last.as_ref().is_some_and(|it| it.is_committed() && !it.is_reverted()) =>
             {
-                return Ok(Verdict::Replaced);
+                return Ok(TrialOutcome::Replaced);
             }
             Ok(_) => break,
             // Access control hides the trial from a user who may not read all objects.
@@ -335,24 +344,24 @@ pub fn follow(
         }
         watch.update()?;
     }
-    let seen = &watch.seen;
+    let snapshot = &watch.snapshot;
     if let Some(Stage::Preparing(it)) = last.as_ref().map(|it| &it.stage)
-        && !it.change.is_committed(&seen.cib)
+        && !it.change.is_committed(&snapshot.cib)
     {
-        return Ok(Verdict::Abandoned(it.change.failure(why)));
+        return Ok(TrialOutcome::Abandoned(it.change.failure(why)));
     }
     let is_reverted = last.as_ref().is_some_and(|it| it.is_reverted() && it.stops().is_none());
     let is_abandoned = last.as_ref().is_some_and(Trial::is_reverted);
-    let has_conflict = last.as_ref().is_some_and(|it| it.reverted(&seen.cib).is_none());
+    let has_conflict = last.as_ref().is_some_and(|it| it.reverted(&snapshot.cib).is_none());
     let (still_lost, lost) =
-        last.map(|it| (Judge::new(&it, seen).still_lost(), it.lost)).unwrap_or_default();
+        last.map(|it| (Judge::new(&it, snapshot).still_lost(), it.lost)).unwrap_or_default();
     // Another node may have done all steps while this process was suspended.
-    let is_gone = merge::merge(&proposal.wanted, &proposal.read, &seen.cib)
-        .is_ok_and(|reverted| cib::diff::same(&reverted, &seen.cib));
+    let is_gone = merge::merge(&proposal.wanted, &proposal.read, &snapshot.cib)
+        .is_ok_and(|reverted| cib::diff::same(&reverted, &snapshot.cib));
     Ok(match () {
-        () if is_gone || is_reverted => Verdict::Reverted { lost, still_lost },
-        () if is_abandoned => Verdict::NotReverted(lost),
-        () if still_lost.is_empty() || !has_conflict => Verdict::Kept,
-        () => Verdict::NotReverted(still_lost),
+        () if is_gone || is_reverted => TrialOutcome::Reverted { lost, still_lost },
+        () if is_abandoned => TrialOutcome::NotReverted(lost),
+        () if still_lost.is_empty() || !has_conflict => TrialOutcome::Kept,
+        () => TrialOutcome::NotReverted(still_lost),
     })
 }

@@ -12,7 +12,7 @@ use status::jobs::Job;
 use status::model::Time;
 use xml::Element;
 
-use crate::Seen;
+use crate::ClusterSnapshot;
 use crate::error::Result;
 use crate::jobs::trial::Trial;
 use crate::jobs::{OVERDUE_S, Step, Watch, after};
@@ -138,22 +138,22 @@ impl UnitTasks {
         self.tasks.iter().filter(|it| it.result.is_none())
     }
 
-    pub fn next(&self, seen: &Seen) -> Step {
+    pub fn next(&self, snapshot: &ClusterSnapshot) -> Step {
         match (self.deadline, self.open().next()) {
-            _ if !seen.can_decide() => Step::Wait(seen.activity()),
-            (None, _) if Trial::of(&seen.cib) != Ok(None) => {
+            _ if !snapshot.can_decide() => Step::Wait(snapshot.activity()),
+            (None, _) if Trial::of(&snapshot.cib) != Ok(None) => {
                 Step::Wait("the end of the trial".into())
             }
             (None, _) => {
                 let tasks =
-                    self.tasks.iter().filter(|it| it.is_needed(&seen.cib)).cloned().collect();
-                let job = UnitTasks { tasks, deadline: Some(after(seen.now, TIMEOUT_S)) };
-                Step::edit(seen, |cib| job.store(cib))
+                    self.tasks.iter().filter(|it| it.is_needed(&snapshot.cib)).cloned().collect();
+                let job = UnitTasks { tasks, deadline: Some(after(snapshot.now, TIMEOUT_S)) };
+                Step::edit(snapshot, |cib| job.store(cib))
             }
-            (Some(deadline), Some(it)) if !seen.has_passed(deadline, TIMEOUT_S) => {
+            (Some(deadline), Some(it)) if !snapshot.has_passed(deadline, TIMEOUT_S) => {
                 Step::Wait(format!("the nodes to {} {}", it.verb(), it.unit))
             }
-            _ => Step::edit(seen, UnitTasks::remove),
+            _ => Step::edit(snapshot, UnitTasks::remove),
         }
     }
 
@@ -180,10 +180,10 @@ pub fn perform(node: &str) -> Result<()> {
     let mut watch = Watch::open(&CibLocation::local())?;
     // A node that has just booted may have an outdated job.
     while let Some(mut task) =
-        UnitTasks::due(&watch.seen.cib, node).filter(|_| watch.seen.can_decide())
+        UnitTasks::due(&watch.snapshot.cib, node).filter(|_| watch.snapshot.can_decide())
     {
-        task.result = Some(task.run(&watch.seen.cib));
-        while !watch.write(&UnitTasks::report(&watch.seen.cib, &task))? {}
+        task.result = Some(task.run(&watch.snapshot.cib));
+        while !watch.write(&UnitTasks::report(&watch.snapshot.cib, &task))? {}
     }
     Ok(())
 }
@@ -195,17 +195,17 @@ pub fn follow(
     waiting: &mut dyn FnMut(&str),
 ) -> Result<Vec<Task>> {
     let (mut tasks, mut has_asked) = (tasks.to_vec(), false);
-    while let Some(job) = UnitTasks::of(&watch.seen.cib)?.filter(|_| !tasks.is_empty()) {
+    while let Some(job) = UnitTasks::of(&watch.snapshot.cib)?.filter(|_| !tasks.is_empty()) {
         for task in &mut tasks {
             task.result =
                 job.tasks.iter().find(|it| it.is_like(task)).and_then(|it| it.result.clone());
         }
         if job.deadline.is_some() && !std::mem::replace(&mut has_asked, true) {
-            admin::readiness::hurry(&watch.seen.cib);
+            admin::readiness::hurry(&watch.snapshot.cib);
         }
-        watch.perform(job.next(&watch.seen), waiting)?;
+        watch.perform(job.next(&watch.snapshot), waiting)?;
         watch.update()?;
     }
-    tasks.retain(|it| it.is_needed(&watch.seen.cib));
+    tasks.retain(|it| it.is_needed(&watch.snapshot.cib));
     Ok(tasks)
 }

@@ -12,7 +12,7 @@ use status::model::Time;
 use xml::Element;
 
 use super::ages::Ages;
-use super::{QUIET, Seen, Step};
+use super::{ClusterSnapshot, QUIET, Step};
 use crate::error::{Error, ErrorKind, Result};
 use crate::{Local, effects};
 
@@ -35,8 +35,8 @@ pub fn await_join(
         let is_pending = dc.is_join_pending();
         if is_pending {
             let source = location.open(crate::TOOL, OpenMode::ReadOnly).map_err(Error::unreachable);
-            let seen = source.and_then(|mut it| read(location, &mut it));
-            what = seen.map_or_else(|_| "the CIB manager".into(), |it| it.why_undecided());
+            let snapshot = source.and_then(|mut it| read(location, &mut it));
+            what = snapshot.map_or_else(|_| "the CIB manager".into(), |it| it.why_undecided());
             waiting(&what);
         }
         !is_pending
@@ -59,14 +59,14 @@ pub struct Watch {
     idle: Idle,
     ages: Ages,
     shares_ages: bool,
-    pub seen: Seen,
+    pub snapshot: ClusterSnapshot,
 }
 
 impl Watch {
     pub fn open(location: &CibLocation) -> Result<Watch> {
         let mut source =
             location.open(JOB_CLIENT, OpenMode::ReadWrite).map_err(Error::unreachable)?;
-        let seen = read(location, &mut source)?;
+        let snapshot = read(location, &mut source)?;
         let (location, read_at) = (location.clone(), Instant::now());
         let (dc, dc_state, idle) = (Dc::new(source.is_local()), DcState::Unknown, Idle::default());
         let ages = if source.is_local() { Ages::load() } else { Ages::default() };
@@ -81,7 +81,7 @@ impl Watch {
             idle,
             ages,
             shares_ages,
-            seen,
+            snapshot,
         };
         watch.observe(true);
         Ok(watch)
@@ -93,14 +93,15 @@ impl Watch {
         self.ages.store();
     }
 
-    /// Updates `seen`, at most four times in each second.
+    /// Updates `snapshot`, at most four times in each second.
     pub fn update(&mut self) -> Result<()> {
         let is_due = || self.polled_at.elapsed() >= POLL_INTERVAL;
         programs::wait::until_true(POLL_INTERVAL, POLL_INTERVAL, is_due);
         self.polled_at = Instant::now();
         let query = Call { op: "cib_query", options: call::NO_CHILDREN, ..Call::default() };
         let root = self.source.call(&query).map_err(Error::unreachable)?.output;
-        let is_same = root.is_some_and(|it| CibVersion::of(&it) == CibVersion::of(&self.seen.cib));
+        let is_same =
+            root.is_some_and(|it| CibVersion::of(&it) == CibVersion::of(&self.snapshot.cib));
         if !is_same || self.read_at.elapsed() > REREAD_INTERVAL {
             self.reread()?;
         }
@@ -110,15 +111,18 @@ impl Watch {
 
     /// A drain may last for days, so an idle DC is asked again only after a change.
     fn observe(&mut self, has_changed: bool) {
-        if !self.seen.has_quorum_and_dc() {
+        if !self.snapshot.has_quorum_and_dc() {
             self.dc_state = DcState::Unknown;
-        } else if has_changed || self.dc_state != DcState::Idle || !self.seen.model.status.at_rest {
+        } else if has_changed
+            || self.dc_state != DcState::Idle
+            || !self.snapshot.model.status.at_rest
+        {
             self.dc_state = self.dc.ask_after_join().unwrap_or(DcState::Unknown);
         }
-        (self.seen.now, self.polled_at) = (Time::now(), Instant::now());
-        self.seen.observe(&mut self.idle, self.dc.now(), self.dc_state);
+        (self.snapshot.now, self.polled_at) = (Time::now(), Instant::now());
+        self.snapshot.observe(&mut self.idle, self.dc.now(), self.dc_state);
         if self.source.is_live()
-            && self.seen.observe_ages(&mut self.ages, self.dc.now())
+            && self.snapshot.observe_ages(&mut self.ages, self.dc.now())
             && self.shares_ages
         {
             self.ages.store();
@@ -126,13 +130,13 @@ impl Watch {
     }
 
     fn reread(&mut self) -> Result<()> {
-        (self.seen, self.read_at) = (read(&self.location, &mut self.source)?, Instant::now());
+        (self.snapshot, self.read_at) = (read(&self.location, &mut self.source)?, Instant::now());
         Ok(())
     }
 
-    /// Replaces the configuration of `seen`. Returns false if the CIB has changed since.
+    /// Replaces the configuration of `snapshot`. Returns false if the CIB has changed since.
     pub fn write(&mut self, cib: &Element) -> Result<bool> {
-        let Some(patch) = merge::patch(&self.seen.cib, cib) else { return Ok(true) };
+        let Some(patch) = merge::patch(&self.snapshot.cib, cib) else { return Ok(true) };
         let is_written = match self.source.patch(&patch) {
             Ok(()) => true,
             Err(PatchError::Outdated) => false,
@@ -169,19 +173,19 @@ impl Watch {
     /// Returns false if the cluster is still busy after `timeout_s`.
     pub fn until_idle(&mut self, timeout_s: u32, waiting: &mut dyn FnMut(&str)) -> Result<bool> {
         let began = Instant::now();
-        while !self.seen.is_idle_for(QUIET) && began.elapsed().as_secs() < timeout_s.into() {
-            if self.seen.idle_for.is_none() {
-                waiting(&self.seen.activity());
+        while !self.snapshot.is_idle_for(QUIET) && began.elapsed().as_secs() < timeout_s.into() {
+            if self.snapshot.idle_for.is_none() {
+                waiting(&self.snapshot.activity());
             }
             self.update()?;
         }
-        Ok(self.seen.idle_for.is_some())
+        Ok(self.snapshot.idle_for.is_some())
     }
 }
 
-fn read(location: &CibLocation, source: &mut Source) -> Result<Seen> {
+fn read(location: &CibLocation, source: &mut Source) -> Result<ClusterSnapshot> {
     let cib = source.document().map_err(Error::unreachable)?;
     let voters = location.is_local().then(admin::problems::voters).flatten();
     let secrets = admin::secrets::of(&[&cib]);
-    Ok(Seen::new(cib, voters, &secrets))
+    Ok(ClusterSnapshot::new(cib, voters, &secrets))
 }

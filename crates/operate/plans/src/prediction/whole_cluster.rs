@@ -7,21 +7,26 @@ use status::model::build;
 use status::secrets::Secrets;
 use xml::Element;
 
-use crate::{Prediction, Seen};
+use crate::{ClusterSnapshot, Prediction};
 
-fn predict(seen: &Seen, after: &Element, asked: &Asked, secrets: &Secrets) -> Prediction {
-    let known = (build::input(&seen.cib, seen.now.s()), seen.voters.clone());
-    Prediction::with_goal(&[], (&seen.cib, after), (&[], asked), &[], known, secrets)
+fn predict(
+    snapshot: &ClusterSnapshot,
+    after: &Element,
+    asked: &Asked,
+    secrets: &Secrets,
+) -> Prediction {
+    let known = (build::input(&snapshot.cib, snapshot.now.s()), snapshot.voters.clone());
+    Prediction::with_goal(&[], (&snapshot.cib, after), (&[], asked), &[], known, secrets)
 }
 
 /// `after` has new fence devices or a new remote node, or enables fencing. That asks for no stop.
-pub fn addition(seen: &Seen, after: &Element, secrets: &Secrets) -> Prediction {
-    predict(seen, after, &Asked::default(), secrets)
+pub fn addition(snapshot: &ClusterSnapshot, after: &Element, secrets: &Secrets) -> Prediction {
+    predict(snapshot, after, &Asked::default(), secrets)
 }
 
 /// A host joins as a cluster node, with this id in `corosync.conf`. It runs no resource yet.
-pub fn new_node(seen: &Seen, id: u32, name: &str, secrets: &Secrets) -> Prediction {
-    let (mut cib, id) = (seen.cib.clone(), id.to_string());
+pub fn new_node(snapshot: &ClusterSnapshot, id: u32, name: &str, secrets: &Secrets) -> Prediction {
+    let (mut cib, id) = (snapshot.cib.clone(), id.to_string());
     let is_same = |it: &Element| it.id() == Some(&id) && it.get("uname") == Some(name);
     let is_other = |it: &Element| it.id() != Some(&id) && it.get("uname") != Some(name);
     // A host that has left by force still has its entry, and gets its attributes back.
@@ -35,21 +40,21 @@ pub fn new_node(seen: &Seen, id: u32, name: &str, secrets: &Secrets) -> Predicti
     let status = cib.child_or_new("status");
     status.retain_children(is_other);
     status.push(state.with("join", "member").with("expected", "member"));
-    addition(seen, &cib, secrets)
+    addition(snapshot, &cib, secrets)
 }
 
 /// The partition gets quorum.
-pub fn forced_quorum(seen: &Seen, secrets: &Secrets) -> Prediction {
-    predict(seen, &seen.cib.clone().with("have-quorum", "1"), &Asked::default(), secrets)
+pub fn forced_quorum(snapshot: &ClusterSnapshot, secrets: &Secrets) -> Prediction {
+    predict(snapshot, &snapshot.cib.clone().with("have-quorum", "1"), &Asked::default(), secrets)
 }
 
 /// The cluster stops on all nodes.
 ///
 /// # Errors
 /// The CIB does not accept the standby.
-pub fn stop(seen: &Seen, secrets: &Secrets) -> Result<Prediction, ResultCode> {
+pub fn stop(snapshot: &ClusterSnapshot, secrets: &Secrets) -> Result<Prediction, ResultCode> {
     let asked = Asked { stops: true, ..Asked::default() };
-    Ok(predict(seen, &with_all_in_standby(&seen.cib)?, &asked, secrets))
+    Ok(predict(snapshot, &with_all_in_standby(&snapshot.cib)?, &asked, secrets))
 }
 
 /// The CIB after [`put_all_in_standby`].

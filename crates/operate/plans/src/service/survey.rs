@@ -12,13 +12,13 @@ use pacemaker_client::readiness::SURVEY;
 use serde::{Deserialize, Serialize};
 use status::View;
 use status::model::{NodeKind, NodeReadiness, ReadyState, Time};
-use status::readiness::{Readiness, Report, Survey, UnitLimits, Verdict};
+use status::readiness::{CheckResult, Readiness, Report, Survey, UnitLimits};
 use xml::Element;
 
 use super::Parts;
 use crate::error::{Error, ErrorKind, Result};
 use crate::jobs::unit_tasks::{Action, Task};
-use crate::{Seen, TOOL, configure};
+use crate::{ClusterSnapshot, TOOL, configure};
 
 /// A killed command leaves its question behind.
 const LIFETIME_S: u64 = 900;
@@ -101,7 +101,7 @@ pub(super) struct Found {
 /// # Errors
 /// A node refuses the service. Without `force`, also if one is not ready or has not answered.
 pub(super) fn judge(
-    seen: &Seen,
+    snapshot: &ClusterSnapshot,
     (name, ids): (&str, &[&str]),
     answers: &BTreeMap<String, Survey>,
     force: Force,
@@ -111,14 +111,14 @@ pub(super) fn judge(
     // The cluster could not stop such a copy.
     let is_kept = |(node, it): &(&String, &Survey)| {
         it.units.values().any(|it| it.is_active)
-            && seen.model.node(node).is_some_and(|it| it.maintenance)
+            && snapshot.model.node(node).is_some_and(|it| it.maintenance)
     };
     let kept = "a unit of the service runs, and the node is in maintenance; stop the unit, or end the maintenance";
     let refusals = by_text(refusals.chain(answers.iter().filter(is_kept).map(|it| (it.0, kept))));
     if !refusals.is_empty() {
         return Err(configure::refused("", refusals));
     }
-    let mut found = Found { nodes: readiness(seen, ids, answers), ..Found::default() };
+    let mut found = Found { nodes: readiness(snapshot, ids, answers), ..Found::default() };
     let is_obstacle =
         |it: &&NodeReadiness| it.state == ReadyState::NotReady || !answers.contains_key(&it.node);
     found.warnings.extend(found.nodes.iter().filter(is_obstacle).map(|it| it.sentence(name)));
@@ -138,7 +138,7 @@ pub(super) fn judge(
     let mut notes = Vec::new();
     for (node, answer) in answers {
         let risks =
-            answer.found.resources.values().flatten().filter(|it| it.verdict == Verdict::Risk);
+            answer.found.resources.values().flatten().filter(|it| it.verdict == CheckResult::Risk);
         notes.extend(risks.map(|it| (node, it.text.clone())));
         for (unit, it) in &answer.units {
             let limits = found.limits.entry(unit.clone()).or_insert(it.limits);
@@ -154,7 +154,7 @@ pub(super) fn judge(
         }
     }
     found.warnings.extend(by_text(notes.iter().map(|it| (it.0, &*it.1))));
-    if cib::acl::is_enabled(&seen.cib) {
+    if cib::acl::is_enabled(&snapshot.cib) {
         found.warnings.push("Roles are enabled, so the nodes check programs, files and devices only after the commit.".into());
     }
     Ok(found)
@@ -171,12 +171,16 @@ fn by_text<'a>(all: impl Iterator<Item = (&'a String, &'a str)>) -> Vec<String> 
 }
 
 /// For each node that may run the service, the worst answer for its members.
-fn readiness(seen: &Seen, ids: &[&str], answers: &BTreeMap<String, Survey>) -> Vec<NodeReadiness> {
-    let at = seen.now.s();
+fn readiness(
+    snapshot: &ClusterSnapshot,
+    ids: &[&str],
+    answers: &BTreeMap<String, Survey>,
+) -> Vec<NodeReadiness> {
+    let at = snapshot.now.s();
     let report = |it: &Survey| Report { at, answers: 0, found: it.found.clone() };
     let hosts = answers.iter().map(|(node, it)| (node.clone(), report(it))).collect();
     let all = Readiness { hosts, ..Readiness::default() };
-    let placement = View::new(seen.cib.clone(), at, None).sched.placement();
+    let placement = View::new(snapshot.cib.clone(), at, None).sched.placement();
     let worst = |node: &str| {
         let each = ids.iter().map(|id| all.judge(&placement, at).answer(id, node));
         let mut worst = each.min_by_key(|it| it.state)?;
@@ -186,7 +190,7 @@ fn readiness(seen: &Seen, ids: &[&str], answers: &BTreeMap<String, Survey>) -> V
         }
         (!ids.iter().any(|id| all.is_banned(id, node))).then_some(worst)
     };
-    let nodes = seen
+    let nodes = snapshot
         .model
         .nodes
         .iter()

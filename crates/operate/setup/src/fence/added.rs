@@ -5,7 +5,7 @@ use std::fmt;
 use base::value::parse_bool;
 use corosync_conf::timeouts::RACE_DELAY_S as DELAY_S;
 use status::View;
-use status::coverage::{Coverage, Known, Risk, Verdict, coverage};
+use status::coverage::{Coverage, Fenceability, Known, Risk, coverage};
 use xml::Element;
 
 use super::device::Device;
@@ -97,7 +97,8 @@ impl fmt::Display for Added {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.ids.iter().try_for_each(|id| writeln!(f, "the cluster has the device {id}"))?;
         let without = uncovered(&self.coverage);
-        let mut unknown = self.coverage.nodes.iter().filter(|it| it.verdict() == Verdict::Unknown);
+        let mut unknown =
+            self.coverage.nodes.iter().filter(|it| it.verdict() == Fenceability::Unknown);
         if !without.is_empty() {
             writeln!(f, "still without one: {} (add a fence device for each)", without.join(", "))?;
         } else if unknown.clone().next().is_none() {

@@ -15,7 +15,7 @@ use agents::find::AgentDirs;
 use agents::run;
 use cib::merge;
 use member::Error;
-use plans::Seen;
+use plans::ClusterSnapshot;
 use plans::prediction::whole_cluster;
 use status::coverage::Known;
 use xml::Element;
@@ -131,9 +131,13 @@ pub(crate) fn reaction_to(
     force: Force,
     edit: impl FnOnce(&Element) -> Option<Element>,
 ) -> Result<Reaction, Error> {
-    let predict = |seen: &Seen| {
-        let after = edit(&seen.cib)?;
-        Some(whole_cluster::addition(seen, &after, &admin::secrets::of(&[&seen.cib, &after])))
+    let predict = |snapshot: &ClusterSnapshot| {
+        let after = edit(&snapshot.cib)?;
+        Some(whole_cluster::addition(
+            snapshot,
+            &after,
+            &admin::secrets::of(&[&snapshot.cib, &after]),
+        ))
     };
     Reaction::predict(predict).permitted(force)
 }

@@ -10,7 +10,7 @@ use corosync_conf::file;
 use corosync_conf::text::Conf;
 use member::nodes::{Node, names};
 use member::{Cluster, Error, Question};
-use plans::Seen;
+use plans::ClusterSnapshot;
 use plans::prediction::whole_cluster;
 use witness::TROUBLE_KEY;
 use witness::conf::Device;
@@ -70,8 +70,9 @@ fn check() -> Result<Option<Partition>, Error> {
          The configuration and the replicated data here are recent enough. Later changes on those nodes are missing.\n\
          When they return, the configuration with more changes replaces the other. To keep this one, raise admin_epoch (witness.md)."
     );
-    let predict =
-        |seen: &Seen| Some(whole_cluster::forced_quorum(seen, &admin::secrets::of(&[&seen.cib])));
+    let predict = |snapshot: &ClusterSnapshot| {
+        Some(whole_cluster::forced_quorum(snapshot, &admin::secrets::of(&[&snapshot.cib])))
+    };
     let reaction = Reaction::predict(predict);
     let checks = [vec![checks], reaction.lines()].concat().join("\n");
     Ok(Some(Partition { cluster, engine, device, members, checks, reaction }))

@@ -14,7 +14,7 @@ use scheduler::ids::NodeIx;
 use super::{Effect, Means, NodeCoverage, Obstacle, Risk, Users};
 use crate::View;
 use crate::problems::{Service, is_serving, services};
-use crate::readiness::Verdict::{Fails, Passed};
+use crate::readiness::CheckResult::{Fails, Passed};
 
 /// Agents that remove a node's key from a disk. They report success if the key is not there, so
 /// they cut nothing off unless unfencing has registered it.

@@ -82,7 +82,7 @@ impl Cluster {
         self.coverage().node(node).unwrap().to_string()
     }
 
-    fn verdict(&self, node: &str) -> Verdict {
+    fn verdict(&self, node: &str) -> Fenceability {
         self.coverage().node(node).unwrap().verdict()
     }
 }
@@ -104,8 +104,8 @@ fn a_device_counts_only_for_the_nodes_that_it_lists() {
         with(3, power("f", "")).of("n1"),
         "n1 may be fenced by f (unknown whether its agent finds the node)"
     );
-    assert_eq!(with(3, power("f", "pcmk_host_check=none")).verdict("n1"), Verdict::Yes);
-    assert_eq!(with(3, power("f", "pcmk_host_check=list")).verdict("n1"), Verdict::No);
+    assert_eq!(with(3, power("f", "pcmk_host_check=none")).verdict("n1"), Fenceability::Yes);
+    assert_eq!(with(3, power("f", "pcmk_host_check=list")).verdict("n1"), Fenceability::No);
 }
 
 #[test]
@@ -115,11 +115,11 @@ fn a_controller_that_accepts_several_nodes_would_reset_the_wrong_host() {
     for params in ["ip=a pcmk_host_list=n1,n2", "ipaddr=a pcmk_host_map=n1:1;n2:2", "ip=a"] {
         let cluster = with(3, ipmi(params));
         assert_eq!(cluster.coverage().risks, wrong, "{params}");
-        assert_eq!(cluster.verdict("n1"), Verdict::Unknown, "{params}");
+        assert_eq!(cluster.verdict("n1"), Fenceability::Unknown, "{params}");
     }
     for params in ["ip=a pcmk_host_list=n1", "port_as_ip=1 pcmk_host_map=n1:a;n2:b"] {
         let cluster = with(3, ipmi(params));
-        assert_eq!((cluster.coverage().risks, cluster.verdict("n1")), (vec![], Verdict::Yes));
+        assert_eq!((cluster.coverage().risks, cluster.verdict("n1")), (vec![], Fenceability::Yes));
     }
     // Of two nodes, only the other one uses it.
     assert_eq!(Cluster { rest: banned(&["n1"]), ..with(2, ipmi("ip=a")) }.coverage().risks, []);
@@ -138,13 +138,13 @@ fn stopped_banned_and_failed_devices_do_not_count() {
     assert_eq!(stopped.of("n1"), "nothing can fence n1: f is stopped");
     let only_n1 = Cluster { rest: banned(&["n2", "n3"]), ..with(3, power("f", ALL)) };
     assert_eq!(only_n1.of("n1"), "nothing can fence n1: f is not allowed on any other node");
-    assert_eq!(only_n1.verdict("n2"), Verdict::Yes);
-    assert_eq!(Cluster { offline: &[1], ..only_n1 }.verdict("n2"), Verdict::NotNow);
+    assert_eq!(only_n1.verdict("n2"), Fenceability::Yes);
+    assert_eq!(Cluster { offline: &[1], ..only_n1 }.verdict("n2"), Fenceability::NotNow);
     let failed = Cluster { failed: &[2, 3], ..with(3, power("f", ALL)) };
     assert_eq!(failed.of("n1"), "nothing can fence n1: f has failed");
-    assert_eq!(failed.verdict("n2"), Verdict::Yes);
+    assert_eq!(failed.verdict("n2"), Fenceability::Yes);
     let alone = Cluster { offline: &[2], ..with(2, power("f", ALL)) };
-    assert_eq!(alone.verdict("n1"), Verdict::Yes);
+    assert_eq!(alone.verdict("n1"), Fenceability::Yes);
 }
 
 #[test]
@@ -175,7 +175,7 @@ fn disk_devices_need_unfencing_or_sbd() {
     assert!(scsi("").starts_with("nothing can fence n1: f cuts nothing off"));
     assert_eq!(scsi("provides=unfencing"), "n1 would be fenced by f with unfencing");
     let sbd = Cluster { sbd: vec!["5", "absent"], ..with(2, device("f", "fence_sbd", ALL, "")) };
-    assert_eq!((sbd.verdict("n1"), sbd.verdict("n2")), (Verdict::Yes, Verdict::No));
+    assert_eq!((sbd.verdict("n1"), sbd.verdict("n2")), (Fenceability::Yes, Fenceability::No));
 }
 
 #[test]
@@ -187,16 +187,16 @@ fn a_watchdog_needs_sbd_on_the_node_and_a_timeout() {
     for options in ["stonith-watchdog-timeout=10", "fencing-watchdog-timeout=-1"] {
         let mixed = cluster(options, &["5", "absent", ""]);
         let verdicts = ["n1", "n2", "n3"].map(|node| mixed.verdict(node));
-        assert_eq!(verdicts, [Verdict::Yes, Verdict::No, Verdict::Unknown]);
+        assert_eq!(verdicts, [Fenceability::Yes, Fenceability::No, Fenceability::Unknown]);
         let stops = Risk::DaemonsStop { node: "n2".into(), error: TimeoutError::NoSbd };
         assert_eq!(mixed.coverage().risks, [stops]);
         let resources = device("watchdog", "fence_watchdog", "pcmk_host_list=n1", "");
         let some = Cluster { resources, ..mixed };
-        assert_eq!((some.verdict("n1"), some.verdict("n3")), (Verdict::Yes, Verdict::No));
+        assert_eq!((some.verdict("n1"), some.verdict("n3")), (Fenceability::Yes, Fenceability::No));
         assert_eq!(some.coverage().risks, []);
     }
     let uneven = cluster("stonith-watchdog-timeout=-1", &["5", "5", "30"]);
-    assert_eq!((uneven.verdict("n1"), uneven.verdict("n3")), (Verdict::Yes, Verdict::No));
+    assert_eq!((uneven.verdict("n1"), uneven.verdict("n3")), (Fenceability::Yes, Fenceability::No));
     let old_release = cluster("stonith-watchdog-timeout=10 have-watchdog=false", &["", "", ""]);
     assert!(matches!(old_release.coverage().risks[..], [Risk::DaemonsStop { .. }]));
 }
@@ -206,14 +206,14 @@ fn a_flawed_sbd_does_not_cover_its_node() {
     let sbd = vec!["5", "5 #sbd-flaw=name:n1", "5 #sbd-flaw=unchecked"];
     let cluster = Cluster { options: "stonith-watchdog-timeout=10", sbd, ..with(0, "") };
     let verdicts = ["n1", "n2", "n3"].map(|node| cluster.verdict(node));
-    assert_eq!(verdicts, [Verdict::Yes, Verdict::No, Verdict::Unknown]);
+    assert_eq!(verdicts, [Fenceability::Yes, Fenceability::No, Fenceability::Unknown]);
     let [risk, unknown] = &cluster.coverage().risks[..] else { panic!("expected two risks") };
     assert_eq!(unknown.to_string(), "sbd on n3 could not be checked");
     assert_eq!(risk.to_string(), "sbd on n2 watches the node name n1");
     assert!(risk.advice().contains("-n n2"));
     let resources = device("f", "fence_sbd", "pcmk_host_list=n1,n2", "");
     let disk = Cluster { options: "", resources, ..cluster };
-    assert_eq!((disk.verdict("n1"), disk.verdict("n2")), (Verdict::Yes, Verdict::No));
+    assert_eq!((disk.verdict("n1"), disk.verdict("n2")), (Fenceability::Yes, Fenceability::No));
 }
 
 #[test]

@@ -4,7 +4,7 @@ use std::fmt::{self, Display};
 
 use cib::fencing::watchdog::way_out;
 
-use super::{Attempt, Effect, Means, NodeCoverage, Obstacle, Risk, Verdict};
+use super::{Attempt, Effect, Fenceability, Means, NodeCoverage, Obstacle, Risk};
 
 impl Obstacle {
     fn words(self) -> &'static str {
@@ -92,9 +92,9 @@ impl Display for NodeCoverage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (node, attempts) = (&self.node, joined(self.possible(), ", or else "));
         match self.verdict() {
-            Verdict::Yes => write!(f, "{node} would be fenced by {attempts}"),
-            Verdict::Unknown => write!(f, "{node} may be fenced by {attempts}"),
-            Verdict::NotNow | Verdict::No => {
+            Fenceability::Yes => write!(f, "{node} would be fenced by {attempts}"),
+            Fenceability::Unknown => write!(f, "{node} may be fenced by {attempts}"),
+            Fenceability::NotNow | Fenceability::No => {
                 write!(f, "nothing can fence {node}: {}", self.obstacles())
             }
         }

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 /// The result of one check. The worst sorts first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum Verdict {
+pub enum CheckResult {
     Fails,
     /// It works, but can do harm.
     Risk,
@@ -20,8 +20,8 @@ pub enum Verdict {
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Note {
-    pub verdict: Verdict,
-    /// A clause. For [`Verdict::Unchecked`], it says what was not checked.
+    pub verdict: CheckResult,
+    /// A clause. For [`CheckResult::Unchecked`], it says what was not checked.
     pub text: String,
     /// The resource may not need what is missing. So the note counts only if other nodes have that.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -33,15 +33,15 @@ impl Note {
     #[must_use]
     pub fn unconfirmed(self) -> Note {
         match (self.is_guess, self.verdict) {
-            (true, Verdict::Fails) => {
-                Verdict::Unchecked.note(format!("whether this matters: {}", self.text))
+            (true, CheckResult::Fails) => {
+                CheckResult::Unchecked.note(format!("whether this matters: {}", self.text))
             }
             _ => self,
         }
     }
 }
 
-impl Verdict {
+impl CheckResult {
     pub fn note(self, text: impl Into<String>) -> Note {
         Note { verdict: self, text: text.into(), is_guess: false }
     }
@@ -85,7 +85,7 @@ impl Host {
     pub fn failures_key(&self) -> Option<u64> {
         let of_resources = self.resources.iter().map(|(id, notes)| (Some(id), notes));
         let failed = of_resources.chain([(None, &self.rejoin)]).flat_map(|(id, notes)| {
-            notes.iter().filter(|it| it.verdict == Verdict::Fails).map(move |_| id)
+            notes.iter().filter(|it| it.verdict == CheckResult::Fails).map(move |_| id)
         });
         let (failed, mut hasher) = (Vec::from_iter(failed), DefaultHasher::new());
         failed.hash(&mut hasher);

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use base::Time;
-use plans::Seen;
+use plans::ClusterSnapshot;
 use status::jobs::has_any;
 use status::jobs::turn::{Holder, Progress, Stage, Turn};
 use status::model::Resource;
@@ -101,14 +101,20 @@ impl Drain {
     }
 
     /// A command on `at` takes the turn.
-    pub fn on_taking(&mut self, cluster: &mut Cluster, at: usize, seen: &Seen, cib: &Element) {
+    pub fn on_taking(
+        &mut self,
+        cluster: &mut Cluster,
+        at: usize,
+        snapshot: &ClusterSnapshot,
+        cib: &Element,
+    ) {
         let turn = turn_of(cib).filter(|it| it.stage == Stage::Draining);
         let Some(node) = turn.and_then(|it| host_of(&it.node)) else { return };
         let (now, ring) = (cluster.now(), ring_of(cluster, at));
         self.taken =
             (now, cluster.mix.services().filter(|id| runs_on(cluster, &ring, id)).collect());
         cluster.found.applies(MAY, true);
-        let is_listed = |other: usize| seen.model.node(&cluster.hosts[other].name).is_some();
+        let is_listed = |other: usize| snapshot.model.node(&cluster.hosts[other].name).is_some();
         let away = self.away.iter().filter(|((by, other), _)| *by == at && *other != node);
         let away = away.filter(|((_, other), _)| is_listed(*other)).min_by_key(|it| *it.1);
         let why = match away {
@@ -116,7 +122,7 @@ impl Drain {
                 None
             }
             Some(((_, other), _)) => Some(format!("while n{} is away", other + 1)),
-            None => obstacle(cluster, at, node, &seen.cib),
+            None => obstacle(cluster, at, node, &snapshot.cib),
         };
         if let Some(why) = why {
             cluster.found.report(MAY, format!("n{} takes the turn {why}", node + 1));
@@ -128,16 +134,16 @@ impl Drain {
         &self,
         cluster: &mut Cluster,
         at: usize,
-        seen: &Seen,
+        snapshot: &ClusterSnapshot,
         cib: &Element,
         peace: Peace,
     ) {
-        let Some(old) = turn_of(&seen.cib) else { return };
+        let Some(old) = turn_of(&snapshot.cib) else { return };
         let is_ours = matches!(old.holder, Holder::Hand | Holder::Command { .. });
         let Some(node) = host_of(&old.node).filter(|_| is_ours) else { return };
         let new = turn_of(cib).map(|it| it.stage);
         let ends_standby =
-            Setting::Standby(node).is_on(&seen.cib) && !Setting::Standby(node).is_on(cib);
+            Setting::Standby(node).is_on(&snapshot.cib) && !Setting::Standby(node).is_on(cib);
         let fault = match (&old.stage, &new) {
             (Stage::Draining, Some(Stage::Drained | Stage::Working)) => {
                 self.unfinished(cluster, at, node, peace)
@@ -155,7 +161,7 @@ impl Drain {
             _ if ends_standby => {
                 let ring = ring_of(cluster, at);
                 let is_down = |it: &Resource| !it.fence_device && !runs_on(cluster, &ring, &it.id);
-                early_return(&old, !peace.lasts || seen.services().any(is_down)).map(Into::into)
+                early_return(&old, !peace.lasts || snapshot.services().any(is_down)).map(Into::into)
             }
             _ => return,
         };

@@ -1,7 +1,7 @@
 //! [`Rule::PlanUntrue`]: in a calm cluster, a command gets no node fenced, costs no quorum, and
 //! stops only what its plan says. The rule ends with the next fault or command.
 
-use plans::{Seen, Summary};
+use plans::{ClusterSnapshot, Summary};
 use status::jobs::has_any;
 use status::jobs::turn::Holder;
 use xml::Element;
@@ -65,23 +65,23 @@ impl Plan {
         &mut self,
         cluster: &mut Cluster,
         command: Command,
-        seen: &Seen,
+        snapshot: &ClusterSnapshot,
         cib: &Element,
         is_calm: bool,
     ) {
         self.forget();
-        let is_alone = !has_any(&seen.cib) || matches!(command, Command::Undrain);
+        let is_alone = !has_any(&snapshot.cib) || matches!(command, Command::Undrain);
         if matches!(command, Command::Cancel)
             || cluster.found.excuses(NOT_CALM, !is_calm || !is_alone)
         {
             return;
         }
-        let forecast = seen.predict(cib, &[], &Default::default()).summary;
+        let forecast = snapshot.predict(cib, &[], &Default::default()).summary;
         let stops =
             |id: &str| forecast.in_the_end.iter().any(|it| it.resource == id && it.to.is_empty());
         let kept = cluster.mix.services().filter(|id| runs(cluster, id) && !stops(id)).collect();
         let existing =
-            seen.services().map(|it| it.id.clone()).filter(|id| runs(cluster, id)).collect();
+            snapshot.services().map(|it| it.id.clone()).filter(|id| runs(cluster, id)).collect();
         self.0 = Some(Promise { command, forecast, existing, kept });
     }
 

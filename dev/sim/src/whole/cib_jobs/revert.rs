@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use base::Time;
-use plans::Seen;
+use plans::ClusterSnapshot;
 use xml::Element;
 
 use super::change::{Change, has_failures, places, trial_of, version};
@@ -89,16 +89,22 @@ impl Revert {
         }
     }
 
-    pub fn on_apply(&mut self, cluster: &Cluster, at: usize, seen: &Seen, cib: &Element) {
+    pub fn on_apply(
+        &mut self,
+        cluster: &Cluster,
+        at: usize,
+        snapshot: &ClusterSnapshot,
+        cib: &Element,
+    ) {
         let now = cluster.now();
         let is_steady = |it: &usize| {
             has_joined(cluster, *it)
                 && cluster.runs(*it, SERVICE)
                 && self.running.get(it).is_some_and(|since| now.since(*since) >= NOTICE_TIME)
         };
-        let runs = ring_of(cluster, at).iter().any(is_steady) && !has_failures(&seen.cib);
+        let runs = ring_of(cluster, at).iter().any(is_steady) && !has_failures(&snapshot.cib);
         // A correction continues the trial that it replaces.
-        let first = trial_of(&seen.cib).and_then(|_| self.applied.get(&version(&seen.cib)));
+        let first = trial_of(&snapshot.cib).and_then(|_| self.applied.get(&version(&snapshot.cib)));
         let has_place = places(cluster, at, cib, SERVICE).iter().any(|it| has_joined(cluster, *it));
         let excuse = match runs || first.is_some_and(|it| it.excuse.is_none()) {
             false => Some(WAS_DOWN),
@@ -117,12 +123,13 @@ impl Revert {
         &self,
         cluster: &mut Cluster,
         at: usize,
-        seen: &Seen,
+        snapshot: &ClusterSnapshot,
         cib: &Element,
         peace: Peace,
     ) {
-        let is_kept =
-            trial_of(&seen.cib).is_some() && trial_of(cib).is_none() && Change::of(cib).is_broken;
+        let is_kept = trial_of(&snapshot.cib).is_some()
+            && trial_of(cib).is_none()
+            && Change::of(cib).is_broken;
         let Some(applied) = self.applied.get(&version(cib)).copied().filter(|_| is_kept) else {
             return;
         };
@@ -140,13 +147,19 @@ impl Revert {
     }
 
     /// The cluster has decided to go back to `cib`.
-    pub fn on_revert(&self, cluster: &mut Cluster, at: usize, seen: &Seen, cib: &Element) {
-        let Some(service) = seen.model.resource(SERVICE) else { return };
+    pub fn on_revert(
+        &self,
+        cluster: &mut Cluster,
+        at: usize,
+        snapshot: &ClusterSnapshot,
+        cib: &Element,
+    ) {
+        let Some(service) = snapshot.model.resource(SERVICE) else { return };
         let by = format!("the revert by n{}", at + 1);
         let runs = ring_of(cluster, at).iter().any(|it| cluster.runs(*it, SERVICE));
         let has_failed_stop = service.failures.iter().any(|it| it.task == "stop");
         if runs && !cluster.found.excuses(FAILED_STOP, has_failed_stop) {
-            let is_healthy = service.failures.is_empty() && seen.idle_for.is_some();
+            let is_healthy = service.failures.is_empty() && snapshot.idle_for.is_some();
             if places(cluster, at, cib, SERVICE).is_empty() {
                 cluster
                     .found
@@ -162,7 +175,8 @@ impl Revert {
             let mut calls = host.agent_calls().map(|it| it.1).chain(host.faulty_calls());
             calls.any(|it| it.resource == SERVICE && it.action == "start")
         });
-        if service.failures.is_empty() && Change::of(&seen.cib).banned.is_none() && !is_starting {
+        if service.failures.is_empty() && Change::of(&snapshot.cib).banned.is_none() && !is_starting
+        {
             cluster.found.report(MAY, format!("{by} takes back a change that has stopped nothing"));
         }
     }

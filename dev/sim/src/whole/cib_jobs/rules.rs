@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use base::Time;
-use plans::Seen;
+use plans::ClusterSnapshot;
 use plans::jobs::Step;
 use plans::jobs::deletion::Deletion;
 use plans::jobs::failover_test::FailoverTest;
@@ -131,42 +131,50 @@ impl Rules {
         cluster: &mut Cluster,
         at: usize,
         command: Command,
-        seen: &Seen,
+        snapshot: &ClusterSnapshot,
         cib: &Element,
     ) {
-        self.plan.on_command(cluster, command, seen, cib, self.peace.is_calm);
+        self.plan.on_command(cluster, command, snapshot, cib, self.peace.is_calm);
         match command {
             Command::Drain(_) | Command::Maintain(_) => {
-                self.drain.on_taking(cluster, at, seen, cib)
+                self.drain.on_taking(cluster, at, snapshot, cib)
             }
-            Command::Apply(_) => self.revert.on_apply(cluster, at, seen, cib),
+            Command::Apply(_) => self.revert.on_apply(cluster, at, snapshot, cib),
             _ => {}
         }
         self.peace = Peace { since: cluster.now(), is_calm: false, ..self.peace };
         (self.disturbed, self.writes) = (cluster.now(), 0);
-        let is_correction = trial_of(&seen.cib).is_some() && version(cib) > version(&seen.cib);
+        let is_correction =
+            trial_of(&snapshot.cib).is_some() && version(cib) > version(&snapshot.cib);
         cluster.found.reach(Rare::TrialReplaced, is_correction);
-        self.on_write(cluster, at, seen, cib);
+        self.on_write(cluster, at, snapshot, cib);
     }
 
-    fn on_write(&mut self, cluster: &mut Cluster, at: usize, seen: &Seen, cib: &Element) {
+    fn on_write(
+        &mut self,
+        cluster: &mut Cluster,
+        at: usize,
+        snapshot: &ClusterSnapshot,
+        cib: &Element,
+    ) {
         let is_deleted =
             |id: &&str| cib.child("configuration").is_some_and(|it| it.find_id(id).is_none());
         // A node that has left the cluster's view is fenced, or is not the job's to stop.
         let is_online = |it: &usize| {
-            seen.model
+            snapshot
+                .model
                 .node(&cluster.hosts[*it].name)
                 .is_some_and(|it| it.state == NodeState::Online)
         };
         let nodes = Vec::from_iter(ring_of(cluster, at).into_iter().filter(is_online));
-        for id in seen.services().map(|it| &*it.id).filter(is_deleted) {
+        for id in snapshot.services().map(|it| &*it.id).filter(is_deleted) {
             if nodes.iter().any(|it| cluster.runs(*it, id)) {
                 cluster
                     .found
                     .report(Rule::OrderBroken, format!("n{} deletes {id} while it runs", at + 1));
             }
         }
-        self.revert.on_write(cluster, at, seen, cib, self.peace);
+        self.revert.on_write(cluster, at, snapshot, cib, self.peace);
         let jobs = summaries(cib);
         cluster.log(format_args!(
             "n{} writes version {:?} with the jobs {jobs:?}",
@@ -184,29 +192,36 @@ impl Rules {
     }
 
     /// A step that the cluster has decided on.
-    pub fn on_step(&mut self, cluster: &mut Cluster, at: usize, seen: &Seen, step: &Step) {
+    pub fn on_step(
+        &mut self,
+        cluster: &mut Cluster,
+        at: usize,
+        snapshot: &ClusterSnapshot,
+        step: &Step,
+    ) {
         let Step::Change(_, cib) = step else { return };
-        self.on_write(cluster, at, seen, cib);
-        self.drain.on_step(cluster, at, seen, cib, self.peace);
-        if version(cib) != version(&seen.cib) {
+        self.on_write(cluster, at, snapshot, cib);
+        self.drain.on_step(cluster, at, snapshot, cib, self.peace);
+        if version(cib) != version(&snapshot.cib) {
             cluster.found.reach(Rare::Reverted, true);
-            self.revert.on_revert(cluster, at, seen, cib);
+            self.revert.on_revert(cluster, at, snapshot, cib);
         }
     }
 
     /// Call it in each round for each node that has a job.
-    pub fn check_progress(&self, cluster: &mut Cluster, at: usize, seen: &Seen) {
-        let is_reported = seen.model.problems.iter().any(|it| it.typed.0 == Kind::PlannedWorkStuck);
+    pub fn check_progress(&self, cluster: &mut Cluster, at: usize, snapshot: &ClusterSnapshot) {
+        let is_reported =
+            snapshot.model.problems.iter().any(|it| it.typed.0 == Kind::PlannedWorkStuck);
         cluster.found.reach(Rare::JobOverdue, is_reported);
-        let is_drained = turn_of(&seen.cib).is_some_and(|it| it.stage == Stage::Drained);
+        let is_drained = turn_of(&snapshot.cib).is_some_and(|it| it.stage == Stage::Drained);
         let has_dc = cluster.is_quorate(at) && has_joined(cluster, at);
         let is_in_force =
-            !cluster.found.excuses(DRAINED, is_drained && summaries(&seen.cib).len() == 1)
+            !cluster.found.excuses(DRAINED, is_drained && summaries(&snapshot.cib).len() == 1)
                 && !cluster.found.excuses(NO_DC, !has_dc);
         if cluster.found.applies(Rule::JobStuck, is_in_force) && !is_reported {
             let what = format!("n{} has a job, and does not report it as stuck", at + 1);
             // The node service takes the turn with a longer limit.
-            let of_turn = turn_of(&seen.cib).map_or(0, |it| it.timeout_s + TIMEOUT_S);
+            let of_turn = turn_of(&snapshot.cib).map_or(0, |it| it.timeout_s + TIMEOUT_S);
             let limit = seconds(of_turn.max(TIMEOUT_S * STAGES));
             cluster.found.lasts(Rule::JobStuck, self.disturbed, limit, what);
         }

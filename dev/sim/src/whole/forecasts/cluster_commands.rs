@@ -6,7 +6,7 @@ use ::admin::review::Force;
 use member::sbd::{check_votes, options};
 use pacemaker_client::cib::Op;
 use plans::jobs::takeover;
-use plans::jobs::turns::{self, Here};
+use plans::jobs::turns::{self, DecidingHost};
 use plans::prediction::whole_cluster;
 use plans::refusal;
 use witness::conf::is_configured;
@@ -33,16 +33,16 @@ impl Run {
         let spare_name = self.site.cluster.hosts[spare].name.clone();
         self.log_in(0);
         let running = self.running();
-        let seen = self.site.seen().unwrap();
+        let snapshot = self.site.snapshot().unwrap();
         let restarts = matches!(command, Command::Sbd | Command::SbdTimeout)
-            || command == Command::Token && seen.model.status.fencing.watchdog;
+            || command == Command::Token && snapshot.model.status.fencing.watchdog;
         let (node, leaves) = (format!("n{}", last + 1), command == Command::Leave);
-        if leaves && turns::removal_obstacle(seen, &node).is_some() {
+        if leaves && turns::removal_obstacle(snapshot, &node).is_some() {
             return self.refuse();
         }
-        let drained = leaves.then(|| turns::drain_for_job(seen, &node, "j").ok().flatten());
+        let drained = leaves.then(|| turns::drain_for_job(snapshot, &node, "j").ok().flatten());
         let joined = (command == Command::Join).then(|| {
-            whole_cluster::new_node(seen, id_of(spare).0, &spare_name, &Default::default())
+            whole_cluster::new_node(snapshot, id_of(spare).0, &spare_name, &Default::default())
         });
         if joined.iter().any(|it| refusal::require_none(&it.harms, Force::No).is_err()) {
             return self.refuse();
@@ -57,8 +57,9 @@ impl Run {
             let mut staying = site.cluster.all().filter(|at| restarts || *at == 0);
             has_lost_quorum |= !staying.any(|at| site.cluster.is_quorate(at));
             // The cluster ends the turn of a node that has restarted.
-            let here = Here { node: TARGET.into(), boot: "0".into(), is_command_gone: false };
-            match site.seen().map(|seen| takeover::due(seen, &here)) {
+            let here =
+                DecidingHost { node: TARGET.into(), boot: "0".into(), is_command_gone: false };
+            match site.snapshot().map(|snapshot| takeover::due(snapshot, &here)) {
                 Some(Some(step)) if restarts => site.watch.perform(&mut site.cluster, step),
                 None if restarts && !site.watch.is_writing() => {
                     site.watch = Watch::new(&site.cluster, 0)
@@ -110,12 +111,12 @@ impl Run {
     pub fn add_device(&mut self, force: Force) -> Checked {
         let devices = Fencing { devices: vec![Device::new(ADDED_DEVICE)], ..Fencing::default() };
         let devices = devices.resources(self.site.cluster.mix.nodes);
-        let seen = self.site.seen().unwrap();
-        let mut cib = seen.cib.clone();
+        let snapshot = self.site.snapshot().unwrap();
+        let mut cib = snapshot.cib.clone();
         let resources = cib.child_or_new("configuration").child_or_new("resources");
         devices.into_iter().for_each(|it| resources.push(it));
         options::set_option(&mut cib, ["stonith-enabled"; 2], Some("true"));
-        let predicted = whole_cluster::addition(seen, &cib, &Default::default());
+        let predicted = whole_cluster::addition(snapshot, &cib, &Default::default());
         if refusal::require_none(&predicted.harms, force).is_err() {
             return self.refuse();
         }
@@ -150,8 +151,8 @@ impl Run {
             return self.refuse();
         }
         // With sbd, Pacemaker may wait for quorum. The command then calls the reaction unknown.
-        let seen = self.site.seen().filter(|it| it.model.status.dc.is_some());
-        let predicted = seen.map(|it| whole_cluster::forced_quorum(it, &Default::default()));
+        let snapshot = self.site.snapshot().filter(|it| it.model.status.dc.is_some());
+        let predicted = snapshot.map(|it| whole_cluster::forced_quorum(it, &Default::default()));
         self.begin();
         let (now, cluster) = (self.site.cluster.now(), &mut self.site.cluster);
         for at in members.iter().copied() {
@@ -165,9 +166,9 @@ impl Run {
 
     /// Mirrors `setup::stop`, up to the stop of the engines.
     pub fn stop_cluster(&mut self) -> Checked {
-        let seen = self.site.seen().unwrap();
-        let predicted = whole_cluster::stop(seen, &Default::default()).unwrap();
-        let cib = whole_cluster::with_all_in_standby(&seen.cib).unwrap();
+        let snapshot = self.site.snapshot().unwrap();
+        let predicted = whole_cluster::stop(snapshot, &Default::default()).unwrap();
+        let cib = whole_cluster::with_all_in_standby(&snapshot.cib).unwrap();
         if refusal::require_none(&predicted.harms, Force::No).is_err() {
             return self.refuse();
         }

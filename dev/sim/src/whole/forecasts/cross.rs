@@ -117,8 +117,9 @@ fn a_healthy_configuration_has_no_problem_and_each_node_can_be_drained() {
     check_all(&configurations::all(), |configuration| {
         let mut run = prepared(configuration, &Case::default(), State::Healthy)?;
         let complaint = |what: String| format!("{}: {what}", configuration.name);
-        let (facts, seen) = (run.site.facts(), run.site.seen().unwrap());
-        let (cib, input) = (Arc::new(seen.cib.clone()), build::input(&seen.cib, seen.now.s()));
+        let (facts, snapshot) = (run.site.facts(), run.site.snapshot().unwrap());
+        let (cib, input) =
+            (Arc::new(snapshot.cib.clone()), build::input(&snapshot.cib, snapshot.now.s()));
         let verdicts = Baseline::new(&cib, input, facts).try_all(1, || false).unwrap();
         let problems = report::status(&mut run.site.cluster, 0).unwrap();
         if !problems.is_empty() || verdicts.iter().any(|it| !it.is_survived()) {

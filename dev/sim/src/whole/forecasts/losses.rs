@@ -63,8 +63,9 @@ fn check(case: &Case) -> Result<(), String> {
         site.inject(Fault::WitnessCut(*at));
         site.run_for(seconds(15));
     }
-    let (facts, seen) = (site.facts(), site.seen().unwrap());
-    let (cib, input) = (Arc::new(seen.cib.clone()), build::input(&seen.cib, seen.now.s()));
+    let (facts, snapshot) = (site.facts(), site.snapshot().unwrap());
+    let (cib, input) =
+        (Arc::new(snapshot.cib.clone()), build::input(&snapshot.cib, snapshot.now.s()));
     let names = Vec::from_iter(lost.iter().map(|at| format!("n{}", at + 1)));
     let events = Events { node_fail: names.clone(), ..Events::default() };
     let state = scheduler::status(&cib, input);

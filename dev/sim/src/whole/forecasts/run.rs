@@ -10,7 +10,7 @@ use pacemaker::pacemakerd::core::Input;
 use plans::comparison::Announced;
 use plans::jobs::deletion::Deletion;
 use plans::jobs::trial::{Limits, Trial};
-use plans::jobs::turns::{self, Answer, Here, Request};
+use plans::jobs::turns::{self, Answer, DecidingHost, Request};
 use plans::jobs::{Step, takeover};
 use plans::{ChangeNumber, Effect, Op, Prediction};
 use scheduler::whatif::Placement;
@@ -99,29 +99,29 @@ impl Run {
     }
 
     pub fn write(&mut self, cib: Element) {
-        let before = self.site.seen().unwrap().cib.clone();
+        let before = self.site.snapshot().unwrap().cib.clone();
         self.site.watch.perform(&mut self.site.cluster, Step::Change(Vec::new(), cib));
         self.site.wait_for(|site| !site.watch.is_writing());
-        if let Some(seen) = self.site.seen() {
-            self.journal.record(&before, &seen.cib);
+        if let Some(snapshot) = self.site.snapshot() {
+            self.journal.record(&before, &snapshot.cib);
         }
     }
 
     pub fn turn(&mut self) -> Option<Turn> {
-        Turn::of(&self.site.seen()?.cib).unwrap()
+        Turn::of(&self.site.snapshot()?.cib).unwrap()
     }
 
     /// Performs the steps of the jobs, until the cluster is idle or `is_end` holds for the turn.
     pub fn finish(&mut self, is_end: impl Fn(&Turn) -> bool) -> Checked {
         let node = self.site.cluster.hosts[self.site.watch.at].name.clone();
-        let here = Here { node, boot: self.boots.to_string(), is_command_gone: false };
+        let here = DecidingHost { node, boot: self.boots.to_string(), is_command_gone: false };
         let has_ended = self.site.wait_for(|site| {
-            let Some(seen) = site.seen() else { return false };
-            let turn = Turn::of(&seen.cib).unwrap();
+            let Some(snapshot) = site.snapshot() else { return false };
+            let turn = Turn::of(&snapshot.cib).unwrap();
             let rests =
                 |it: &Turn| is_end(it) || matches!(it.stage, Stage::Drained | Stage::Failed { .. });
-            let is_over = !has_any(&seen.cib) || turn.as_ref().is_some_and(rests);
-            match takeover::due(seen, &here).filter(|_| !turn.as_ref().is_some_and(&is_end)) {
+            let is_over = !has_any(&snapshot.cib) || turn.as_ref().is_some_and(rests);
+            match takeover::due(snapshot, &here).filter(|_| !turn.as_ref().is_some_and(&is_end)) {
                 Some(step) => site.watch.perform(&mut site.cluster, step),
                 None => return is_over && site.is_idle(),
             }
@@ -169,24 +169,26 @@ impl Run {
     pub fn operate(&mut self, op: &Op) -> Checked {
         self.begin();
         let mut host = self.site.host();
-        host.journal = Some((self.journal.clone(), self.site.seen().unwrap().cib.clone().into()));
-        let seen = self.site.seen().unwrap();
-        let Ok(proposal) = plans::propose(&host, &seen.cib, vec![op.clone()], Force::No, &|| false)
+        host.journal =
+            Some((self.journal.clone(), self.site.snapshot().unwrap().cib.clone().into()));
+        let snapshot = self.site.snapshot().unwrap();
+        let Ok(proposal) =
+            plans::propose(&host, &snapshot.cib, vec![op.clone()], Force::No, &|| false)
         else {
             return self.refuse();
         };
-        let mut cib = merge::merge(&proposal.read, &proposal.wanted, &seen.cib).unwrap();
+        let mut cib = merge::merge(&proposal.read, &proposal.wanted, &snapshot.cib).unwrap();
         assert!(cib::jobs::merge(&proposal.read, &proposal.wanted, &mut cib));
-        let stops = plans::jobs::stops::needed(&seen.cib, &cib, seen.now).unwrap();
+        let stops = plans::jobs::stops::needed(&snapshot.cib, &cib, snapshot.now).unwrap();
         if matches!(op, Op::Apply { .. } | Op::Service { .. }) {
             let limits =
                 Limits { covers_monitors: matches!(op, Op::Apply { .. }), ..Limits::default() };
-            let trial = Trial::begin(seen, &cib, limits).unwrap();
-            cib = trial.first_write(seen, (&cib, &[]), Force::No, "root").unwrap();
+            let trial = Trial::begin(snapshot, &cib, limits).unwrap();
+            cib = trial.first_write(snapshot, (&cib, &[]), Force::No, "root").unwrap();
         } else if !stops.is_empty() {
-            let (job, marked) = Deletion::begin(seen, (stops, &cib), Force::No, 600);
+            let (job, marked) = Deletion::begin(snapshot, (stops, &cib), Force::No, 600);
             cib = marked;
-            job.store_as(&mut cib, "root", seen.now);
+            job.store_as(&mut cib, "root", snapshot.now);
         }
         self.write(cib);
         for effect in &proposal.effects {
@@ -224,16 +226,16 @@ impl Run {
 
     /// Mirrors `admin::restart::restart`.
     fn restart(&mut self, resource: &str) {
-        let before = self.site.seen().unwrap().cib.clone();
+        let before = self.site.snapshot().unwrap().cib.clone();
         self.write(::admin::restart::while_stopped(&before, resource).unwrap());
         self.site.await_idle();
-        let mut cib = self.site.seen().unwrap().cib.clone();
+        let mut cib = self.site.snapshot().unwrap().cib.clone();
         cib.child_or_new("configuration").clone_from(before.child("configuration").unwrap());
         self.write(cib);
     }
 
     pub fn predict(&mut self, cib: &Element) -> Plan {
-        self.site.seen().unwrap().predict(cib, &[], &Default::default()).into()
+        self.site.snapshot().unwrap().predict(cib, &[], &Default::default()).into()
     }
 
     /// Mirrors `quorate maintain` on the target.
@@ -244,7 +246,7 @@ impl Run {
         let (node, holder) = (TARGET.into(), Holder::Command { process, reboots });
         let request =
             Request { node, holder, owner: "root".into(), timeout_s: 1800, is_forced: false };
-        let Ok(Answer::Take(cib)) = turns::ask(self.site.seen().unwrap(), &request) else {
+        let Ok(Answer::Take(cib)) = turns::ask(self.site.snapshot().unwrap(), &request) else {
             return self.refuse();
         };
         let plan = self.predict(&cib);
@@ -252,9 +254,9 @@ impl Run {
         self.finish(|it| it.stage == Stage::Working && it.progress == Progress::Begun)?;
         self.compare(&plan)?;
         let Some(turn) = self.turn().filter(|_| !self.has_failed) else { return Ok(()) };
-        let seen = self.site.seen().unwrap();
+        let snapshot = self.site.snapshot().unwrap();
         let (reported, back) =
-            (turns::report(&turn, seen, None), turns::undrain(seen, TARGET, true));
+            (turns::report(&turn, snapshot, None), turns::undrain(snapshot, TARGET, true));
         let plan = self.predict(&back.unwrap());
         self.begin();
         self.write(reported.unwrap());
@@ -279,14 +281,14 @@ impl Run {
         let mut has_lost_quorum = false;
         site.wait_for(|site| {
             has_lost_quorum |= !site.cluster.is_quorate(1);
-            site.seen().is_some_and(|it| it.can_decide())
+            site.snapshot().is_some_and(|it| it.can_decide())
         });
         (!has_lost_quorum).then_some(()).ok_or("the reboot has cost quorum".into())
     }
 
     fn cancel_drain(&mut self) -> Checked {
         let Some(turn) = self.turn() else { return Ok(()) };
-        let cib = turns::cancel(&turn, self.site.seen().unwrap(), false).unwrap();
+        let cib = turns::cancel(&turn, self.site.snapshot().unwrap(), false).unwrap();
         let plan = self.predict(&cib);
         self.begin();
         self.write(cib);
@@ -301,7 +303,7 @@ impl Run {
 
     /// For a command that announces no action.
     fn edit(&mut self, edit: fn(&mut Element)) -> Checked {
-        let mut cib = self.site.seen().unwrap().cib.clone();
+        let mut cib = self.site.snapshot().unwrap().cib.clone();
         edit(&mut cib);
         self.begin();
         self.write(cib);

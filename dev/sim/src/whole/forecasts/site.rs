@@ -9,7 +9,7 @@ use base::Time;
 use cib::journal::Journal;
 use crm_language::embedded::{self, Format, Scope};
 use forecast::{Facts, Voters};
-use plans::Seen;
+use plans::ClusterSnapshot;
 use rand::SeedableRng;
 use rand::rngs::StdRng;
 use scheduler::model::Role;
@@ -124,7 +124,7 @@ impl Site {
         }
     }
 
-    pub fn seen(&mut self) -> Option<&Seen> {
+    pub fn snapshot(&mut self) -> Option<&ClusterSnapshot> {
         self.watch.update(&mut self.cluster)
     }
 
@@ -142,7 +142,7 @@ impl Site {
 
     /// Agents change their scores in the next monitor, so a shorter rest says too little.
     pub fn is_idle(&mut self) -> bool {
-        self.seen().is_some_and(|it| it.is_idle_for(seconds(8)))
+        self.snapshot().is_some_and(|it| it.is_idle_for(seconds(8)))
     }
 
     #[track_caller]
@@ -155,7 +155,7 @@ impl Site {
     }
 
     pub fn host(&mut self) -> Terminal {
-        let now = self.seen().unwrap().now;
+        let now = self.snapshot().unwrap().now;
         Terminal { voters: self.facts().voters, now, journal: None }
     }
 

@@ -8,10 +8,10 @@ use plans::commit::Written;
 use plans::comparison::Reader;
 use plans::jobs::Watch;
 use plans::jobs::failover_test::active_node;
-use plans::jobs::trial::{self, Verdict};
+use plans::jobs::trial::{self, TrialOutcome};
 use plans::jobs::unit_tasks::{self, Action, Task, UnitTasks};
 use plans::service::Parts;
-use plans::{ChangeNumber, Host, Local, NotRunning, Op, Plan, Proposal, Seen};
+use plans::{ChangeNumber, ClusterSnapshot, Host, Local, NotRunning, Op, Plan, Proposal};
 use serde::Serialize;
 use status::model::{NodeReadiness, ReadyState, Resource, Time};
 
@@ -150,9 +150,9 @@ impl Work<'_> {
         self.report.nodes = nodes.to_vec();
     }
 
-    fn show_state(&self, seen: &Seen) {
-        let answers = seen.model.resource(self.name).is_some_and(|it| it.answers == Some(true));
-        self.console.line(&match active_node(seen, self.name) {
+    fn show_state(&self, snapshot: &ClusterSnapshot) {
+        let answers = snapshot.model.resource(self.name).is_some_and(|it| it.answers == Some(true));
+        self.console.line(&match active_node(snapshot, self.name) {
             Some(node) => {
                 format!("{} {} on {node}.", self.name, if answers { "answers" } else { "runs" })
             }
@@ -181,7 +181,7 @@ impl Work<'_> {
         let proposal = self.propose(new.operation(name))?;
         if !proposal.changes_configuration() {
             self.console.line("Nothing to change.");
-            self.show_state(&Seen::new(cib, None, &Default::default()));
+            self.show_state(&ClusterSnapshot::new(cib, None, &Default::default()));
             return Ok(End::Unchanged);
         }
         self.show_nodes(proposal.adoption.as_ref().map_or(&[], |it| &it.nodes));
@@ -213,16 +213,16 @@ impl Work<'_> {
         let verdict = trial::follow(&mut watch, proposal, waiting).map_err(lost)?;
         let tasks = unit_tasks::follow(&mut watch, tasks, waiting).map_err(lost)?;
         let mut problems = match verdict {
-            Verdict::Kept => {
-                self.show_state(&watch.seen);
+            TrialOutcome::Kept => {
+                self.show_state(&watch.snapshot);
                 let failed =
-                    watch.seen.model.resource(self.name).filter(|it| !it.failures.is_empty());
-                self.console.section("Warnings", failed.map(|it| watch.seen.explain(it).why));
-                let mut missing = watch.seen.missing_from(&proposal.placement);
+                    watch.snapshot.model.resource(self.name).filter(|it| !it.failures.is_empty());
+                self.console.section("Warnings", failed.map(|it| watch.snapshot.explain(it).why));
+                let mut missing = watch.snapshot.missing_from(&proposal.placement);
                 missing.retain(|it| proposal.affected.contains(&it.resource));
                 lines(&missing)
             }
-            Verdict::Reverted { lost, still_lost } => {
+            TrialOutcome::Reverted { lost, still_lost } => {
                 (self.report.result, self.report.changed) = (End::Reverted, false);
                 let down =
                     lines(&still_lost).into_iter().map(|it| format!("Still not running: {it}"));
@@ -233,16 +233,16 @@ impl Work<'_> {
                     .chain(self.parsed.has("check").then(|| SLOW_START.into()))
                     .collect()
             }
-            Verdict::NotReverted(lost) => [
+            TrialOutcome::NotReverted(lost) => [
                 vec!["a later change of the same settings prevents the revert.".into()],
                 lines(&lost),
             ]
             .concat(),
-            Verdict::Abandoned(why) => {
+            TrialOutcome::Abandoned(why) => {
                 self.report.changed = false;
                 vec![why]
             }
-            Verdict::Replaced => vec![trial::REPLACED.into()],
+            TrialOutcome::Replaced => vec![trial::REPLACED.into()],
         };
         problems.extend(tasks.iter().filter_map(Task::failure));
         if problems.is_empty() { Ok(()) } else { Err(failed(problems.join("\n"))) }
@@ -250,10 +250,12 @@ impl Work<'_> {
 
     fn remove(&mut self) -> Result<End, Fail> {
         let (name, watch) = (self.name, watch(&self.host.0)?);
-        match watch.seen.model.resource(name) {
+        match watch.snapshot.model.resource(name) {
             None => {
-                let near =
-                    plans::error::near(name, watch.seen.model.resources.iter().map(|it| &*it.id));
+                let near = plans::error::near(
+                    name,
+                    watch.snapshot.model.resources.iter().map(|it| &*it.id),
+                );
                 let hint =
                     near.first().map(|it| format!(" Did you mean {it}?")).unwrap_or_default();
                 self.console.line(&format!("{name} does not exist. Nothing to change.{hint}"));
@@ -262,7 +264,7 @@ impl Work<'_> {
             Some(it) if it.parent.is_some() || it.fence_device => {
                 return Err(failed(format!("{name} is not a service; see `quorate service list`")));
             }
-            Some(_) if !watch.seen.can_decide() || !watch.seen.is_managed(name) => {
+            Some(_) if !watch.snapshot.can_decide() || !watch.snapshot.is_managed(name) => {
                 return Err(failed(format!(
                     "the cluster cannot stop {name} during maintenance or without quorum; see `quorate status`"
                 )));
@@ -291,7 +293,7 @@ impl Work<'_> {
         let known = model.resources.iter().map(|it| &*it.id);
         let service =
             model.resource(name).ok_or_else(|| plans::Error::unknown("service", name, known))?;
-        let tasks = reloads(&watch.seen, service)?;
+        let tasks = reloads(&watch.snapshot, service)?;
         self.show_nodes(&service.readiness);
         let is_broken = |it: &&NodeReadiness| {
             it.state == ReadyState::NotReady && tasks.iter().any(|task| task.node == it.node)
@@ -308,7 +310,7 @@ impl Work<'_> {
             "The cluster will",
             tasks.iter().map(|it| format!("reload {} on {}", it.unit, it.node)),
         );
-        let is_watched = watch.seen.is_managed(name);
+        let is_watched = watch.snapshot.is_managed(name);
         let unwatched =
             format!("The cluster does not monitor {name} now, so no check follows the reload.");
         self.console.section("Warnings", (!is_watched).then_some(unwatched));
@@ -316,7 +318,7 @@ impl Work<'_> {
             return Ok(End::Planned);
         }
         while !self.report.changed {
-            let mut cib = watch.seen.cib.clone();
+            let mut cib = watch.snapshot.cib.clone();
             UnitTasks::add(&mut cib, &tasks, &self.host.owner(), Time::now())?;
             self.report.changed = watch.write(&cib)?;
         }
@@ -328,7 +330,7 @@ impl Work<'_> {
                 failures.join("\n")
             )));
         }
-        if !is_watched || !watch.seen.is_managed(name) {
+        if !is_watched || !watch.snapshot.is_managed(name) {
             self.console.line(&format!("{name} is reloaded. Whether it still works is unknown."));
             return Ok(End::Applied);
         }
@@ -338,30 +340,30 @@ impl Work<'_> {
     /// The CIB records only a check that fails, so this waits until one must have run.
     fn await_check(&mut self, watch: &mut Watch, before: &Resource) -> Result<(), Fail> {
         let end = Time::now().s() + if before.answers.is_some() { CHECK_S } else { 2 };
-        while watch.seen.now.s() < end {
+        while watch.snapshot.now.s() < end {
             self.console.waiting(&format!("{} to keep running", self.name));
             watch.update()?;
             let has_failed =
                 |now: &&Resource| now.failures.iter().any(|it| !before.failures.contains(it));
-            if let Some(now) = watch.seen.model.resource(self.name).filter(has_failed) {
-                let why = watch.seen.explain(now).why;
+            if let Some(now) = watch.snapshot.model.resource(self.name).filter(has_failed) {
+                let why = watch.snapshot.explain(now).why;
                 return Err(failed(format!(
                     "{} has failed after the reload. {why} Correct its configuration on every node",
                     self.name
                 )));
             }
         }
-        self.show_state(&watch.seen);
+        self.show_state(&watch.snapshot);
         Ok(())
     }
 }
 
-fn reloads(seen: &Seen, service: &Resource) -> Result<Vec<Task>, Fail> {
+fn reloads(snapshot: &ClusterSnapshot, service: &Resource) -> Result<Vec<Task>, Fail> {
     let element =
-        seen.cib.at(&["configuration", "resources"]).and_then(|it| it.find_id(&service.id));
+        snapshot.cib.at(&["configuration", "resources"]).and_then(|it| it.find_id(&service.id));
     let mut units = element.map(Parts::within).unwrap_or_default().units;
     units.retain(|it| agents::systemd::unit_name(it).ends_with(".service"));
-    let nodes = service.instances.iter().filter(|_| seen.can_decide());
+    let nodes = service.instances.iter().filter(|_| snapshot.can_decide());
     let tasks = nodes.flat_map(|at| units.iter().map(|it| Task::new(&at.node, it, Action::Reload)));
     Some(Vec::from_iter(tasks)).filter(|it| !it.is_empty()).ok_or_else(|| {
         failed(format!("{} has no running unit to reload; see `quorate service list`", service.id))

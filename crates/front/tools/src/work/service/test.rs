@@ -8,7 +8,7 @@ use admin::source::CibLocation;
 use cli::Parsed;
 use plans::jobs::failover_test::{FailoverTest, Finding, Route, Stage, active_node};
 use plans::jobs::{self, Watch, turns};
-use plans::{Effect, FenceAction, Host, Local, Op, Seen};
+use plans::{ClusterSnapshot, Effect, FenceAction, Host, Local, Op};
 use status::jobs::Job;
 use status::last_test::TestResult;
 use status::model::{NodeKind, ResourceRole, Time, build};
@@ -99,7 +99,7 @@ impl Run<'_> {
     fn plan(&mut self) -> Result<Route, Fail> {
         let readiness = self.host.readiness(true);
         self.watch.update()?;
-        let route = Route::of(&self.watch.seen, &self.report.service)?;
+        let route = Route::of(&self.watch.snapshot, &self.report.service)?;
         if let Some(it) = route.left_out.first().filter(|_| !self.parsed.has("force")) {
             return Err(failed(format!(
                 "cannot test {} on {}. {} Correct that, or leave the node out with --force",
@@ -109,7 +109,7 @@ impl Run<'_> {
         let report = &mut *self.report;
         (report.service, report.began_on) = (route.resource.clone(), route.origin.clone());
         (report.failures, report.left_out) = (route.broken.clone(), route.left_out.clone());
-        report.cluster.clone_from(&self.watch.seen.model.status.cluster);
+        report.cluster.clone_from(&self.watch.snapshot.model.status.cluster);
         let mut warnings = Vec::new();
         for node in &route.others {
             warnings.extend(self.predict(&route, node, readiness.clone())?);
@@ -126,7 +126,7 @@ impl Run<'_> {
             let last = route.others.last().filter(|_| route.origin == self.here);
             let node = last.unwrap_or(&route.origin);
             self.require_spare(node)?;
-            let unready = turns::unready(&self.watch.seen, node, true, readiness);
+            let unready = turns::unready(&self.watch.snapshot, node, true, readiness);
             if !self.parsed.has("force") {
                 plans::arrivals::require_ready(&unready)?;
             }
@@ -149,7 +149,7 @@ impl Run<'_> {
             [expected.unwrap_or_else(|| "unknown: one stop and one start for each move".into())],
         );
         warnings.extend(
-            check_of(&self.watch.seen, &route.resource)
+            check_of(&self.watch.snapshot, &route.resource)
                 .err()
                 .map(|why| format!("The downtime is not measured, because {why}.")),
         );
@@ -164,17 +164,18 @@ impl Run<'_> {
         node: &str,
         readiness: Readiness,
     ) -> Result<Option<String>, Fail> {
-        let (seen, resource) = (&self.watch.seen, route.resource.clone());
-        let role = seen
+        let (snapshot, resource) = (&self.watch.snapshot, route.resource.clone());
+        let role = snapshot
             .model
             .resource(&resource)
             .filter(|it| it.promotable)
             .map(|_| ResourceRole::Promoted);
         let op = Op::Move { resource, to: Some(node.into()), role, until: None };
-        let proposal = plans::propose(&self.host, &seen.cib, vec![op], Force::No, &|| false)?;
+        let proposal = plans::propose(&self.host, &snapshot.cib, vec![op], Force::No, &|| false)?;
         let stopped = proposal.stopped.iter().map(|it| format!("{it} would stop."));
         let mut reasons = Vec::from_iter(proposal.plan.unmet.iter().cloned().chain(stopped));
-        let found = plans::arrivals::check(readiness, (&seen.cib, &seen.cib), &proposal.placement);
+        let found =
+            plans::arrivals::check(readiness, (&snapshot.cib, &snapshot.cib), &proposal.placement);
         reasons.extend(texts(
             found.iter().filter(|it| it.kind == Kind::NotReady && !self.parsed.has("force")),
         ));
@@ -183,11 +184,13 @@ impl Run<'_> {
             .extend((!reasons.is_empty()).then(|| Finding::new(node, reasons.join(" "))));
         let times = proposal.plan.away_s.values().copied().chain(self.report.expected_downtime_s);
         self.report.expected_downtime_s = times.reduce(f64::max);
-        let own =
-            seen.cib.at(&["configuration", "resources"]).and_then(|it| it.find_id(&route.resource));
+        let own = snapshot
+            .cib
+            .at(&["configuration", "resources"])
+            .and_then(|it| it.find_id(&route.resource));
         let is_other = |id: &&str| {
             own.is_some_and(|it| it.find_id(id).is_none())
-                && seen.model.resource(id).is_some_and(|it| !it.fence_device)
+                && snapshot.model.resource(id).is_some_and(|it| !it.fence_device)
         };
         let others = Vec::from_iter(
             proposal.plan.in_the_end.iter().map(|it| &*it.resource).filter(is_other),
@@ -197,25 +200,31 @@ impl Run<'_> {
 
     /// `--force` does not apply: a test must never cost the quorum or another service.
     fn require_spare(&self, node: &str) -> Result<(), Fail> {
-        let seen = &self.watch.seen;
-        let is_disabled = seen.model.status.fencing.enabled == Some(false);
+        let snapshot = &self.watch.snapshot;
+        let is_disabled = snapshot.model.status.fencing.enabled == Some(false);
         let why = is_disabled
             .then(|| "Fencing is disabled.".into())
-            .or_else(|| turns::obstacle(seen, node).map(|it| it.to_string()));
+            .or_else(|| turns::obstacle(snapshot, node).map(|it| it.to_string()));
         why.map_or(Ok(()), |why| Err(failed(format!("The test cannot fence {node}. {why}"))))
     }
 
     fn perform(&mut self, route: &Route, timeout_s: u32) -> Result<(), Fail> {
         loop {
             self.watch.update()?;
-            let seen = &self.watch.seen;
-            (self.report.began, self.report.configuration) = (seen.now, build::version(&seen.cib));
-            if self.watch.write(&FailoverTest::begin(seen, route, &self.report.by, timeout_s)?)? {
+            let snapshot = &self.watch.snapshot;
+            (self.report.began, self.report.configuration) =
+                (snapshot.now, build::version(&snapshot.cib));
+            if self.watch.write(&FailoverTest::begin(
+                snapshot,
+                route,
+                &self.report.by,
+                timeout_s,
+            )?)? {
                 break;
             }
         }
         if let Some(failure) = self.report.failures.first().cloned() {
-            self.decide(|test, seen| test.fail(seen, failure.clone()))?;
+            self.decide(|test, snapshot| test.fail(snapshot, failure.clone()))?;
         }
         if !self.report.planned.is_empty() {
             self.console.line(&format!(
@@ -225,28 +234,28 @@ impl Run<'_> {
         }
         for action in self.report.planned.clone() {
             let active =
-                active_node(&self.watch.seen, &route.resource).unwrap_or_default().to_owned();
+                active_node(&self.watch.snapshot, &route.resource).unwrap_or_default().to_owned();
             if self.is_resting()? && action != Action::Move(active.clone()) {
                 self.step(action, &active)?;
             }
         }
         let result =
             if route.left_out.is_empty() { TestResult::Passed } else { TestResult::Incomplete };
-        self.decide(|test, seen| test.finish(seen, Some(result)))?;
+        self.decide(|test, snapshot| test.finish(snapshot, Some(result)))?;
         self.follow()?;
-        let seen = &self.watch.seen;
-        let recorded = seen.model.resource(&route.resource).and_then(|it| it.last_test);
+        let snapshot = &self.watch.snapshot;
+        let recorded = snapshot.model.resource(&route.resource).and_then(|it| it.last_test);
         // Another node may have performed the last steps.
         self.report.result = recorded
             .filter(|it| it.at == self.report.began)
             .map(|it| it.result)
             .or(self.report.result);
-        self.report.ended_on = active_node(seen, &route.resource).map(Into::into);
+        self.report.ended_on = active_node(snapshot, &route.resource).map(Into::into);
         Ok(())
     }
 
     fn job(&self) -> Result<Option<FailoverTest>, Fail> {
-        Ok(FailoverTest::of(&self.watch.seen.cib)?.filter(|it| it.began == self.report.began))
+        Ok(FailoverTest::of(&self.watch.snapshot.cib)?.filter(|it| it.began == self.report.began))
     }
 
     fn is_resting(&self) -> Result<bool, Fail> {
@@ -254,13 +263,16 @@ impl Run<'_> {
     }
 
     /// Writes a step of the command. Returns false if the job has moved on by itself.
-    fn decide(&mut self, step: impl Fn(&FailoverTest, &Seen) -> jobs::Step) -> Result<bool, Fail> {
+    fn decide(
+        &mut self,
+        step: impl Fn(&FailoverTest, &ClusterSnapshot) -> jobs::Step,
+    ) -> Result<bool, Fail> {
         while let Some(test) =
             self.job()?.filter(|it| matches!(it.stage, Stage::Resting | Stage::Fencing(_)))
         {
-            let seen = &self.watch.seen;
-            match (test.next(seen), step(&test, seen)) {
-                (jobs::Step::Wait(_), jobs::Step::Change(_, cib)) if seen.can_decide() => {
+            let snapshot = &self.watch.snapshot;
+            match (test.next(snapshot), step(&test, snapshot)) {
+                (jobs::Step::Wait(_), jobs::Step::Change(_, cib)) if snapshot.can_decide() => {
                     if self.watch.write(&cib)? {
                         return Ok(true);
                     }
@@ -276,7 +288,7 @@ impl Run<'_> {
     fn follow(&mut self) -> Result<(), Fail> {
         while let Some(test) = self.job()?.filter(|it| it.stage != Stage::Resting) {
             self.watch
-                .perform(test.next(&self.watch.seen), &mut |what| self.console.waiting(what))?;
+                .perform(test.next(&self.watch.snapshot), &mut |what| self.console.waiting(what))?;
             for failure in test.failures {
                 if !self.report.failures.contains(&failure) {
                     self.report.failures.push(failure);
@@ -290,26 +302,26 @@ impl Run<'_> {
 
     /// A node that takes no part in the step, or else the one that the service leaves.
     fn observer(&self, action: &Action, active: &str) -> String {
-        let seen = &self.watch.seen;
+        let snapshot = &self.watch.snapshot;
         // Questions to other nodes wait while the membership changes.
         let Action::Move(to) = action else { return self.here.clone() };
         let members =
-            seen.model.nodes.iter().filter(|it| it.kind == NodeKind::Member).map(|it| &it.name);
-        let all = members.filter(|it| *it != to && turns::is_online(seen, it));
+            snapshot.model.nodes.iter().filter(|it| it.kind == NodeKind::Member).map(|it| &it.name);
+        let all = members.filter(|it| *it != to && turns::is_online(snapshot, it));
         all.min_by_key(|it| (*it == active, **it != self.here)).unwrap_or(&self.here).clone()
     }
 
     fn step(&mut self, action: Action, active: &str) -> Result<(), Fail> {
         let (observer, at) = (self.observer(&action, active), Time::now());
         let remote = Some(&*observer).filter(|it| *it != self.here);
-        let measurement = check_of(&self.watch.seen, &self.report.service)
+        let measurement = check_of(&self.watch.snapshot, &self.report.service)
             .and_then(|it| Measurement::begin(it, remote));
         match &action {
-            Action::Move(node) => _ = self.decide(|test, seen| test.move_to(seen, node))?,
+            Action::Move(node) => _ = self.decide(|test, snapshot| test.move_to(snapshot, node))?,
             Action::Fence(node) => self.fence(node)?,
         }
         self.follow()?;
-        let active_on = active_node(&self.watch.seen, &self.report.service).map(str::to_owned);
+        let active_on = active_node(&self.watch.snapshot, &self.report.service).map(str::to_owned);
         let (downtime_s, not_measured) =
             match measurement.map_or_else(Measured::Unknown, Measurement::end) {
                 Measured::Downtime(time) => (Some(time.as_millis() as f64 / 1000.0), None),
@@ -317,7 +329,7 @@ impl Run<'_> {
                 Measured::Unreachable(why) => {
                     let why = format!("The service runs, but does not answer {observer}: {why}.");
                     let failure = Finding::new(active_on.as_deref().unwrap_or(active), why);
-                    self.decide(|test, seen| test.fail(seen, failure.clone()))?;
+                    self.decide(|test, snapshot| test.fail(snapshot, failure.clone()))?;
                     (None, Some("it did not answer again".into()))
                 }
             };
@@ -331,13 +343,13 @@ impl Run<'_> {
     fn fence(&mut self, node: &str) -> Result<(), Fail> {
         self.watch.until_idle(5, &mut |_| {})?;
         let mut result = self.require_spare(node).map_err(|it| it.message);
-        if result.is_ok() && self.decide(|test, seen| test.before_fencing(seen, node))? {
+        if result.is_ok() && self.decide(|test, snapshot| test.before_fencing(snapshot, node))? {
             self.console.waiting(&format!("the fencing of {node}"));
             let effect = Effect::Fence { node: node.into(), action: FenceAction::Reboot };
             result = plans::effects::perform(&self.host, &effect);
         }
         if let Err(why) = result {
-            self.decide(|test, seen| test.fail(seen, Finding::new(node, why.clone())))?;
+            self.decide(|test, snapshot| test.fail(snapshot, Finding::new(node, why.clone())))?;
         }
         Ok(())
     }

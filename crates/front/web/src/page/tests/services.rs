@@ -26,8 +26,8 @@ fn row<'a>(html: &'a str, id: &str) -> &'a str {
 
 #[tokio::test]
 async fn the_row_of_a_group_has_its_state_and_the_readiness_of_each_node() {
-    let report = |node: &str, verdict: Verdict| {
-        let notes = [("files", Verdict::Passed), ("server", verdict)];
+    let report = |node: &str, verdict: CheckResult| {
+        let notes = [("files", CheckResult::Passed), ("server", verdict)];
         let resources = notes.map(|(id, it)| (id.into(), vec![it.note("no user")])).into();
         let at = Time::now().s();
         (
@@ -35,7 +35,7 @@ async fn the_row_of_a_group_has_its_state_and_the_readiness_of_each_node() {
             Report { at, found: Host { resources, ..Host::default() }, ..Report::default() },
         )
     };
-    let hosts = [report("n1", Verdict::Passed), report("n3", Verdict::Fails)].into();
+    let hosts = [report("n1", CheckResult::Passed), report("n3", CheckResult::Fails)].into();
     let readiness = Arc::new(Readiness { hosts, ..Readiness::default() });
     let overview = async |cluster: Cluster| {
         Site::new(Readings { readiness: readiness.clone(), ..cluster.readings() }).get("/").await

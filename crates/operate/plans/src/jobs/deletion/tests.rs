@@ -7,7 +7,7 @@ use cib::{CibVersion, merge};
 use status::jobs;
 
 use super::*;
-use crate::fixture::{finished, load, proposed, running, seen, settled};
+use crate::fixture::{finished, load, proposed, running, settled, snapshot};
 use crate::jobs::stops;
 use crate::{Local, Op, propose};
 
@@ -27,15 +27,15 @@ fn only(cib: &Element, text: &str) -> Element {
 
 fn begun(cib: &Element, wanted: &Element) -> Element {
     let stops = stops::needed(cib, wanted, Time::now()).unwrap();
-    let (job, mut marked) = Deletion::begin(&seen(cib), (stops, wanted), Force::Yes, 600);
+    let (job, mut marked) = Deletion::begin(&snapshot(cib), (stops, wanted), Force::Yes, 600);
     job.store(&mut marked);
     assert_eq!(cib::schema::validate(&marked), Ok(()));
     marked
 }
 
 fn next(cib: &Element, idle_s: Option<u64>) -> Step {
-    let seen = Seen { idle_for: idle_s.map(Duration::from_secs), ..seen(cib) };
-    Deletion::of(cib).unwrap().unwrap().next(&seen)
+    let snapshot = ClusterSnapshot { idle_for: idle_s.map(Duration::from_secs), ..snapshot(cib) };
+    Deletion::of(cib).unwrap().unwrap().next(&snapshot)
 }
 
 fn configuration(cib: &Element) -> String {
@@ -112,7 +112,7 @@ fn what_the_cluster_cannot_stop_is_not_deleted() {
 fn no_time_limit_deletes_a_resource_that_still_runs() {
     let old = cluster(GROUP);
     let cib = begun(&old, &only(&old, ""));
-    let late = Seen { now: after(Time::now(), 99_999), ..seen(&cib) };
+    let late = ClusterSnapshot { now: after(Time::now(), 99_999), ..snapshot(&cib) };
     assert!(matches!(Deletion::of(&cib).unwrap().unwrap().next(&late), Step::Wait(_)));
     assert!(jobs::summaries(&cib, late.now)[0].stuck);
 }
@@ -124,8 +124,9 @@ fn a_busy_cluster_delays_the_deletion_only_while_an_action_may_be_unrecorded() {
     let waits = |cib: &Element, seconds| {
         let job = Deletion::of(cib).unwrap().unwrap();
         let now = after(job.0.stops.deadline, seconds);
-        let seen = Seen { now: Time::from_s(now.s() - 600), idle_for: None, ..seen(cib) };
-        matches!(job.next(&seen), Step::Wait(_))
+        let snapshot =
+            ClusterSnapshot { now: Time::from_s(now.s() - 600), idle_for: None, ..snapshot(cib) };
+        matches!(job.next(&snapshot), Step::Wait(_))
     };
     assert_eq!([waits(&cib, 9), waits(&cib, 10)], [true, false]);
     assert!(waits(&load(&cib, "op_defaults record-pending=false"), 10));
@@ -135,7 +136,7 @@ fn a_busy_cluster_delays_the_deletion_only_while_an_action_may_be_unrecorded() {
 fn a_failed_stop_or_a_colleague_ends_the_job_without_the_change() {
     let old = cluster(GROUP);
     let cib = begun(&old, &only(&old, ""));
-    let node = seen(&old).model.resource("db").unwrap().instances[0].node.clone();
+    let node = snapshot(&old).model.resource("db").unwrap().instances[0].node.clone();
     let failed = settled(&cib, &[&format!("db_stop_0@{node}=1")]);
     assert!(matches!(next(&failed, Some(4)), Step::Wait(_)));
     let edited = |name, value| {

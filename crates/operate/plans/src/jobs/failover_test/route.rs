@@ -5,7 +5,7 @@ use scheduler::candidates::candidates;
 use serde::{Deserialize, Serialize};
 use status::model::{Failure, Node, Resource, ResourceRole, ResourceState, build};
 
-use crate::Seen;
+use crate::ClusterSnapshot;
 use crate::error::{Error, ErrorKind, Result};
 use crate::jobs::turns;
 
@@ -40,17 +40,17 @@ pub struct Route {
 }
 
 /// The primitives of a resource.
-pub(super) fn leaves<'a>(seen: &'a Seen, id: &str) -> Vec<&'a Resource> {
-    match seen.enabled(id) {
+pub(super) fn leaves<'a>(snapshot: &'a ClusterSnapshot, id: &str) -> Vec<&'a Resource> {
+    match snapshot.enabled(id) {
         Some(it) if !it.members.is_empty() => {
-            it.members.iter().flat_map(|id| leaves(seen, id)).collect()
+            it.members.iter().flat_map(|id| leaves(snapshot, id)).collect()
         }
         other => Vec::from_iter(other),
     }
 }
 
 /// The one node on which all of the service runs, or is promoted.
-pub fn active_node<'a>(seen: &'a Seen, id: &str) -> Option<&'a str> {
+pub fn active_node<'a>(snapshot: &'a ClusterSnapshot, id: &str) -> Option<&'a str> {
     let node = |it: &'a Resource| {
         let all =
             it.instances.iter().filter(|at| !it.promotable || at.role == ResourceRole::Promoted);
@@ -59,20 +59,21 @@ pub fn active_node<'a>(seen: &'a Seen, id: &str) -> Option<&'a str> {
             _ => None,
         }
     };
-    leaves(seen, id).into_iter().map(node).reduce(|a, b| a.filter(|_| a == b))?
+    leaves(snapshot, id).into_iter().map(node).reduce(|a, b| a.filter(|_| a == b))?
 }
 
-pub(super) fn can_take(seen: &Seen, id: &str, node: &str) -> bool {
-    let all = leaves(seen, id);
-    let is_promotable = |it: &&Resource| !it.promotable || turns::is_promotable_on(seen, it, node);
+pub(super) fn can_take(snapshot: &ClusterSnapshot, id: &str, node: &str) -> bool {
+    let all = leaves(snapshot, id);
+    let is_promotable =
+        |it: &&Resource| !it.promotable || turns::is_promotable_on(snapshot, it, node);
     all.iter().all(|it| it.may_run.iter().any(|it| it == node)) && all.iter().any(is_promotable)
 }
 
 impl Route {
     /// # Errors
     /// The service does not run steadily on one node, or other planned work is in progress.
-    pub fn of(seen: &Seen, name: &str) -> Result<Route> {
-        let model = &seen.model;
+    pub fn of(snapshot: &ClusterSnapshot, name: &str) -> Result<Route> {
+        let model = &snapshot.model;
         let parents =
             std::iter::successors(model.resource(name), |it| model.resource(it.parent.as_ref()?));
         let known = model.resources.iter().map(|it| &*it.id);
@@ -80,20 +81,20 @@ impl Route {
         let id = &top.id;
         let refused =
             |why: &str| Err(Error::new(ErrorKind::Refused, format!("Cannot test {id}: {why}.")));
-        if let Some(job) = status::jobs::summaries(&seen.cib, seen.now).first() {
+        if let Some(job) = status::jobs::summaries(&snapshot.cib, snapshot.now).first() {
             return refused(&format!(
                 "other planned work is in progress ({}). Repeat when `quorate jobs` lists none",
                 job.step
             ));
         }
-        let origin = match active_node(seen, id) {
-            _ if !seen.can_decide() => {
-                return refused(&format!("the cluster waits for {}", seen.activity()));
+        let origin = match active_node(snapshot, id) {
+            _ if !snapshot.can_decide() => {
+                return refused(&format!("the cluster waits for {}", snapshot.activity()));
             }
-            _ if !seen.is_managed(id) => {
+            _ if !snapshot.is_managed(id) => {
                 return refused("the cluster does not manage it. End the maintenance first");
             }
-            _ if moves::preference_of(&seen.cib, id).is_some() => {
+            _ if moves::preference_of(&snapshot.cib, id).is_some() => {
                 return refused(&format!(
                     "an earlier move holds it on its node. Run `crm resource clear {id}` first"
                 ));
@@ -109,22 +110,26 @@ impl Route {
             }
         };
         let mut route = Route { resource: id.clone(), origin: origin.into(), ..Route::default() };
-        model.nodes.iter().filter(|it| it.name != origin).for_each(|it| route.add(seen, top, it));
+        model
+            .nodes
+            .iter()
+            .filter(|it| it.name != origin)
+            .for_each(|it| route.add(snapshot, top, it));
         if route.others.is_empty() && route.broken.is_empty() {
             return refused(&format!("no other node can take it; see `quorate explain {id}`"));
         }
         Ok(route)
     }
 
-    fn add(&mut self, seen: &Seen, top: &Resource, node: &Node) {
-        let (name, members) = (&node.name, leaves(seen, &top.id));
-        if can_take(seen, &top.id, name) && !node.maintenance {
+    fn add(&mut self, snapshot: &ClusterSnapshot, top: &Resource, node: &Node) {
+        let (name, members) = (&node.name, leaves(snapshot, &top.id));
+        if can_take(snapshot, &top.id, name) && !node.maintenance {
             return self.others.push(name.clone());
         }
         if let Some(failure) = top.failures.iter().find(|it| it.node == *name) {
             return self.broken.push(Finding::of(failure));
         }
-        let all = candidates(&seen.cib, name, build::input(&seen.cib, seen.now.s()));
+        let all = candidates(&snapshot.cib, name, build::input(&snapshot.cib, snapshot.now.s()));
         let why = match () {
             () if all
                 .iter()
@@ -132,7 +137,7 @@ impl Route {
             {
                 return;
             }
-            () if !turns::is_online(seen, name) => "It is not online.",
+            () if !turns::is_online(snapshot, name) => "It is not online.",
             () if node.standby => "It is in standby.",
             () if node.maintenance => "It is in maintenance.",
             () if top.promotable => "The agent allows no promotion there.",

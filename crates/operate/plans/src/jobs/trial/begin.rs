@@ -9,10 +9,10 @@ use xml::Element;
 
 use super::{Limits, Stage, Trial};
 use crate::error::{Error, ErrorKind, Result};
-use crate::jobs::seen::Count;
+use crate::jobs::snapshot::Count;
 use crate::jobs::{after, stops};
 use crate::objects::differing;
-use crate::{Seen, affected, changed_objects, prediction};
+use crate::{ClusterSnapshot, affected, changed_objects, prediction};
 
 /// The default settle time does not wait for a rarer monitor.
 const MONITOR_MAX_S: u32 = 120;
@@ -37,18 +37,22 @@ fn busy() -> Error {
 }
 
 impl Trial {
-    /// The trial of the change from `seen` to `wanted`. It replaces a trial of the same objects, and
+    /// The trial of the change from `snapshot` to `wanted`. It replaces a trial of the same objects, and
     /// then reverts to the configuration from before both.
     ///
     /// # Errors
     /// An unrelated change is on trial.
-    pub fn begin(seen: &Seen, wanted: &Element, mut limits: Limits) -> Result<Trial> {
-        let (now, new) = (jobs::without(&seen.cib), jobs::without(wanted));
-        let mut end = prediction::settled(new.clone(), &[], seen.now);
-        let is_busy = !seen.model.status.at_rest;
-        let anyway = is_busy.then(|| prediction::settled(now.clone(), &[], seen.now));
+    pub fn begin(
+        snapshot: &ClusterSnapshot,
+        wanted: &Element,
+        mut limits: Limits,
+    ) -> Result<Trial> {
+        let (now, new) = (jobs::without(&snapshot.cib), jobs::without(wanted));
+        let mut end = prediction::settled(new.clone(), &[], snapshot.now);
+        let is_busy = !snapshot.model.status.at_rest;
+        let anyway = is_busy.then(|| prediction::settled(now.clone(), &[], snapshot.now));
         let affected = affected::resources((&now, &new), &end, anyway.as_ref());
-        let first = Trial::of(&seen.cib)?;
+        let first = Trial::of(&snapshot.cib)?;
         let mut scope = first.as_ref().and_then(|it| it.scope.clone()).unwrap_or_default();
         let (mut old, mut to_clear) = (now.clone(), BTreeSet::new());
         if let Some(first) = &first {
@@ -56,7 +60,7 @@ impl Trial {
             let is_same = changed_objects(&now, &new).iter().any(|id| objects.contains(id));
             // A correction inherits the limits of the role that began the trial.
             let mut confined = wanted.clone();
-            Trial::confine(&seen.cib, &mut confined);
+            Trial::confine(&snapshot.cib, &mut confined);
             let exceeds_role = !changed_objects(&confined, wanted).is_empty();
             if exceeds_role
                 || first.stops().is_some()
@@ -70,11 +74,11 @@ impl Trial {
             let mut later = scope.clone();
             later.add(&now, objects.into_iter().collect());
             to_clear = &(&later.earlier - &scope.earlier) | &first.to_clear;
-            end = first.simulate(seen, new.clone(), to_clear.iter());
+            end = first.simulate(snapshot, new.clone(), to_clear.iter());
             scope = later;
         }
         scope.add(&now, affected);
-        for service in seen.services().filter(|it| scope.affected.contains(&it.id)) {
+        for service in snapshot.services().filter(|it| scope.affected.contains(&it.id)) {
             let promoted = service.instances.iter().filter(|it| it.role == ResourceRole::Promoted);
             scope.promoted.extend(promoted.map(|it| (service.id.clone(), it.node.clone())));
         }
@@ -83,7 +87,7 @@ impl Trial {
             let mut earlier = first.iter().flat_map(|it| &it.expected);
             let was = earlier.find(|it| it.resource == now.resource).cloned().unwrap_or(now);
             // The plan starts nothing in maintenance, but that may end during the trial.
-            let planned = match seen.model.resource(&was.resource) {
+            let planned = match snapshot.model.resource(&was.resource) {
                 Some(service) if first.is_some() && !service.managed => was.clone(),
                 _ => Count::planned(&was.resource, &placement),
             };
@@ -99,21 +103,21 @@ impl Trial {
             }
             _ => Count::of(service),
         };
-        let expected: Vec<Count> = seen.services().map(count).filter_map(expect).collect();
+        let expected: Vec<Count> = snapshot.services().map(count).filter_map(expect).collect();
         if std::mem::take(&mut limits.covers_monitors) {
             let is_judged = |id: &str| {
                 scope.affected.contains(id) && expected.iter().any(|it| it.resource == id)
             };
             limits.settle_s = limits.settle_s.max(monitor_time_s(&end.state, is_judged));
         }
-        let failures = seen.services().flat_map(|it| &it.failures);
+        let failures = snapshot.services().flat_map(|it| &it.failures);
         let failures = failures.filter(|it| {
             !to_clear.iter().any(|run| run.resource == it.resource && run.node == it.node)
         });
         Ok(Trial {
             stage: Stage::Checking,
             limits,
-            deadline: after(seen.now, limits.timeout_s),
+            deadline: after(snapshot.now, limits.timeout_s),
             expected,
             failures: failures.map(|it| (it.resource.clone(), it.node.clone(), it.count)).collect(),
             before: differing(&old, &new),

@@ -16,8 +16,8 @@ use xml::Element;
 
 use super::Trial;
 use super::scope::{self, Run};
-use crate::jobs::seen::Count;
-use crate::{NotRunning, Seen, prediction};
+use crate::jobs::snapshot::Count;
+use crate::{ClusterSnapshot, NotRunning, prediction};
 
 /// A service that fails this often counts as not running, even between its restarts.
 const FAILURES_MAX: i32 = 3;
@@ -44,16 +44,17 @@ impl Failed<'_> {
 /// The state of a trial's services at one moment.
 pub(super) struct Judge<'a> {
     trial: &'a Trial,
-    seen: &'a Seen,
+    snapshot: &'a ClusterSnapshot,
     pub failed: Vec<Failed<'a>>,
     /// The services that do not run as expected, for any reason.
     lost: Vec<(&'a Count, &'a Resource)>,
 }
 
 impl<'a> Judge<'a> {
-    pub fn new(trial: &'a Trial, seen: &'a Seen) -> Judge<'a> {
+    pub fn new(trial: &'a Trial, snapshot: &'a ClusterSnapshot) -> Judge<'a> {
         let since_change = |(run, entry): (Run, &Element)| {
-            let service = seen.model.resource(&run.resource).filter(|it| trial.affects(&it.id))?;
+            let service =
+                snapshot.model.resource(&run.resource).filter(|it| trial.affects(&it.id))?;
             let on_node = service.failures.iter().filter(|it| it.node == run.node);
             let failure = on_node.max_by_key(|it| (it.at, it.task == "stop"))?;
             let old = trial.failures.iter().find(|it| it.0 == run.resource && it.1 == run.node);
@@ -67,10 +68,10 @@ impl<'a> Judge<'a> {
                 Entry(entry).status() == Some(ExecStatus::Timeout) || service.is_health_check();
             is_new.then_some(Failed { failure, run, count, has_timed_out })
         };
-        let failed = scope::failed(&seen.cib).filter_map(since_change).collect();
-        let mut judge = Judge { trial, seen, failed, lost: Vec::new() };
+        let failed = scope::failed(&snapshot.cib).filter_map(since_change).collect();
+        let mut judge = Judge { trial, snapshot, failed, lost: Vec::new() };
         let services =
-            trial.expected.iter().filter_map(|it| Some((it, seen.enabled(&it.resource)?)));
+            trial.expected.iter().filter_map(|it| Some((it, snapshot.enabled(&it.resource)?)));
         judge.lost = services.filter(|(expected, it)| judge.is_lost(expected, it)).collect();
         judge
     }
@@ -104,9 +105,9 @@ impl<'a> Judge<'a> {
     pub fn is_stalled(&self) -> bool {
         let rests =
             |it: &Resource| it.next.is_empty() && Count::of(it).running == it.instances.len();
-        self.seen.dc == DcState::Busy
+        self.snapshot.dc == DcState::Busy
             && self.lost.iter().any(|it| self.failures_of(&it.1.id).next().is_some())
-            && self.seen.services().filter(|it| self.trial.affects(&it.id)).all(rests)
+            && self.snapshot.services().filter(|it| self.trial.affects(&it.id)).all(rests)
     }
 
     pub fn has_lost(&self) -> bool {
@@ -127,7 +128,7 @@ impl<'a> Judge<'a> {
     /// A node whose Pacemaker has yet to start, while a new service waits for its probes there.
     pub fn awaited_node(&self) -> Option<&'a str> {
         let waits = self.lost.iter().any(|it| self.trial.added.contains(&it.1.id));
-        let node = self.seen.model.nodes.iter().find(|it| it.state == NodeState::Joining)?;
+        let node = self.snapshot.model.nodes.iter().find(|it| it.state == NodeState::Joining)?;
         (waits && self.failed.is_empty()).then_some(&node.name)
     }
 
@@ -140,7 +141,11 @@ impl<'a> Judge<'a> {
     pub fn still_lost(&self) -> Vec<NotRunning> {
         let is_ours =
             |id: &str| self.trial.affects(id) || self.trial.lost.iter().any(|it| it.resource == id);
-        self.lost.iter().filter(|it| is_ours(&it.1.id)).map(|it| self.seen.explain(it.1)).collect()
+        self.lost
+            .iter()
+            .filter(|it| is_ours(&it.1.id))
+            .map(|it| self.snapshot.explain(it.1))
+            .collect()
     }
 
     /// The services that the change has stopped, and the CIB without it. `None` if the change
@@ -149,16 +154,16 @@ impl<'a> Judge<'a> {
         if !self.has_lost() && !self.is_urgent() {
             return None;
         }
-        let (trial, seen) = (self.trial, self.seen);
-        let reverted = trial.reverted(&seen.cib)?;
+        let (trial, snapshot) = (self.trial, self.snapshot);
+        let reverted = trial.reverted(&snapshot.cib)?;
         let runs = self.failed.iter().map(|it| &it.run).chain(&trial.to_clear);
-        let without = trial.simulate(seen, reverted.clone(), runs).state.placement();
-        let with = prediction::settled(seen.cib.clone(), &[], seen.now).state.placement();
+        let without = trial.simulate(snapshot, reverted.clone(), runs).state.placement();
+        let with = prediction::settled(snapshot.cib.clone(), &[], snapshot.now).state.placement();
         let runs = |expected: &Count, placement: &Placement| {
             !Count::planned(&expected.resource, placement).is_down_compared_with(expected)
         };
         // A start that has not begun may wait for fencing, which is not the change's fault.
-        let affected = seen.services().filter(|it| trial.affects(&it.id));
+        let affected = snapshot.services().filter(|it| trial.affects(&it.id));
         let mut instances = affected.flat_map(|it| &it.instances);
         let hangs = is_late && instances.any(|it| it.state == ResourceState::Starting);
         let is_blamed = |(expected, service): &&(&Count, &Resource)| {
@@ -176,7 +181,10 @@ impl<'a> Judge<'a> {
         let older = trial.expected.iter().filter(|it| !trial.added.contains(&it.resource));
         let kept = older.filter(|it| runs(it, &with) && !is_doomed(it)).count();
         let harms = trial.expected.iter().filter(|it| runs(it, &without)).count() < kept;
-        let lost = seen.services().filter(|it| blamed.contains(&*it.id)).map(|it| seen.explain(it));
+        let lost = snapshot
+            .services()
+            .filter(|it| blamed.contains(&*it.id))
+            .map(|it| snapshot.explain(it));
         (has_stop || !blamed.is_empty() && !harms).then(|| (lost.collect(), reverted))
     }
 }
@@ -201,12 +209,12 @@ impl Trial {
     /// Simulates `cib` as if these actions had not failed, and the agents worked as before.
     pub(super) fn simulate<'a>(
         &self,
-        seen: &Seen,
+        snapshot: &ClusterSnapshot,
         mut cib: Element,
         failed: impl Iterator<Item = &'a Run>,
     ) -> Settled {
         self.scope.iter().for_each(|it| it.restore_attributes(&mut cib));
         let cleared = Vec::from_iter(failed.map(|it| (&*it.resource, &*it.node)));
-        prediction::settled(cib, &cleared, seen.now)
+        prediction::settled(cib, &cleared, snapshot.now)
     }
 }

@@ -13,7 +13,7 @@ use crate::error::Result;
 use crate::jobs::Step;
 use crate::jobs::deferred::{Deferred, Next};
 use crate::jobs::stops::{self, Progress, Stops};
-use crate::{NotRunning, Seen};
+use crate::{ClusterSnapshot, NotRunning};
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) struct Preparation {
@@ -37,37 +37,42 @@ impl Trial {
     /// The cluster cannot stop a resource that the change deletes.
     pub fn first_write(
         self,
-        seen: &Seen,
+        snapshot: &ClusterSnapshot,
         (wanted, parts): (&Element, &[String]),
         force: Force,
         owner: &str,
     ) -> Result<Element> {
         let trial = self.expecting(parts);
-        let first = stops::needed(&seen.cib, wanted, seen.now)?;
+        let first = stops::needed(&snapshot.cib, wanted, snapshot.now)?;
         // A unit may already run on any node. Nothing starts until the probes have found each copy,
         // and the cluster has stopped it.
-        let deleted = stops::missing_from(wanted, &seen.cib);
+        let deleted = stops::missing_from(wanted, &snapshot.cib);
         let held = parts.iter().chain(first.iter().filter(|it| !deleted.contains(it)));
         let held = if has_unit(wanted, parts) { held.cloned().collect() } else { Vec::new() };
         let (stage, mut cib) = if first.is_empty() {
-            trial.holding(seen, wanted, held)
+            trial.holding(snapshot, wanted, held)
         } else {
-            let stops = Stops::new(first, &seen.cib, seen.now, trial.limits.timeout_s);
-            let mut cib = stops.marked(&seen.cib);
+            let stops = Stops::new(first, &snapshot.cib, snapshot.now, trial.limits.timeout_s);
+            let mut cib = stops.marked(&snapshot.cib);
             jobs::keep(wanted, &mut cib);
-            let change = Deferred::new(stops, (&seen.cib, wanted), force);
-            let replaced = Trial::of(&seen.cib)?;
+            let change = Deferred::new(stops, (&snapshot.cib, wanted), force);
+            let replaced = Trial::of(&snapshot.cib)?;
             (Stage::Preparing(Box::new(Preparation { change, held, replaced })), cib)
         };
-        Trial { stage, ..trial }.store_as(&mut cib, owner, seen.now);
+        Trial { stage, ..trial }.store_as(&mut cib, owner, snapshot.now);
         Ok(cib)
     }
 
-    fn holding(&self, seen: &Seen, cib: &Element, held: Vec<String>) -> (Stage, Element) {
+    fn holding(
+        &self,
+        snapshot: &ClusterSnapshot,
+        cib: &Element,
+        held: Vec<String>,
+    ) -> (Stage, Element) {
         if held.is_empty() {
             return (Stage::Checking, cib.clone());
         }
-        let stops = Stops::new(held, cib, seen.now, self.limits.timeout_s);
+        let stops = Stops::new(held, cib, snapshot.now, self.limits.timeout_s);
         let cib = stops.marked(cib);
         (Stage::Holding(stops), cib)
     }
@@ -85,41 +90,41 @@ impl Trial {
     }
 
     /// The next step of a trial that waits for these stops.
-    pub(super) fn after_stops(&self, seen: &Seen, stops: &Stops) -> Step {
+    pub(super) fn after_stops(&self, snapshot: &ClusterSnapshot, stops: &Stops) -> Step {
         let enter = |(stage, mut cib)| {
-            Trial::confine(&seen.cib, &mut cib);
-            Trial { stage, ..self.clone() }.advanced(seen, cib, Vec::new())
+            Trial::confine(&snapshot.cib, &mut cib);
+            Trial { stage, ..self.clone() }.advanced(snapshot, cib, Vec::new())
         };
         if let Stage::Preparing(it) = &self.stage {
-            return match it.change.next(seen) {
+            return match it.change.next(snapshot) {
                 Next::Wait(what) => Step::Wait(what),
-                Next::Commit(cib) => enter(self.holding(seen, &cib, it.held.clone())),
-                Next::Abandon(_) => self.abandon(seen),
+                Next::Commit(cib) => enter(self.holding(snapshot, &cib, it.held.clone())),
+                Next::Abandon(_) => self.abandon(snapshot),
             };
         }
-        match (self.progress(seen, stops), self.is_reverted()) {
+        match (self.progress(snapshot, stops), self.is_reverted()) {
             (Progress::Waiting(what), _) => Step::Wait(what),
-            (Progress::Stopped, false) => enter((Stage::Checking, stops.unmarked(&seen.cib))),
+            (Progress::Stopped, false) => enter((Stage::Checking, stops.unmarked(&snapshot.cib))),
             (Progress::Blocked(it) | Progress::Enabled(it), false) => {
-                match self.reverted(&seen.cib) {
-                    Some(cib) => self.reverting(seen, vec![it], cib),
-                    None => self.abandon(seen),
+                match self.reverted(&snapshot.cib) {
+                    Some(cib) => self.reverting(snapshot, vec![it], cib),
+                    None => self.abandon(snapshot),
                 }
             }
-            (Progress::Stopped, true) => match self.reverted(&seen.cib) {
-                Some(cib) => self.reverted_to(seen, self.lost.clone(), cib),
-                None => self.abandon(seen),
+            (Progress::Stopped, true) => match self.reverted(&snapshot.cib) {
+                Some(cib) => self.reverted_to(snapshot, self.lost.clone(), cib),
+                None => self.abandon(snapshot),
             },
             // Once deleted, a resource that has failed to stop could get its node fenced.
             (Progress::Blocked(it), true) => Step::Wait(format!("{} to stop", it.resource)),
-            (Progress::Enabled(_), true) => self.abandon(seen),
+            (Progress::Enabled(_), true) => self.abandon(snapshot),
         }
     }
 
     /// A new resource with wrong parameters may never stop. That must not keep the wrong change.
-    fn progress(&self, seen: &Seen, stops: &Stops) -> Progress {
-        match stops.progress(seen) {
-            Progress::Blocked(_) if self.is_reverted() && stops.has_only_failed_stops(seen) => {
+    fn progress(&self, snapshot: &ClusterSnapshot, stops: &Stops) -> Progress {
+        match stops.progress(snapshot) {
+            Progress::Blocked(_) if self.is_reverted() && stops.has_only_failed_stops(snapshot) => {
                 Progress::Stopped
             }
             other => other,
@@ -127,9 +132,10 @@ impl Trial {
     }
 
     /// Ends the trial, and changes nothing but its marks.
-    pub(super) fn abandon(&self, seen: &Seen) -> Step {
-        let mut cib = self.stops().map_or_else(|| seen.cib.clone(), |it| it.unmarked(&seen.cib));
-        Trial::confine(&seen.cib, &mut cib);
+    pub(super) fn abandon(&self, snapshot: &ClusterSnapshot) -> Step {
+        let mut cib =
+            self.stops().map_or_else(|| snapshot.cib.clone(), |it| it.unmarked(&snapshot.cib));
+        Trial::confine(&snapshot.cib, &mut cib);
         match &self.stage {
             Stage::Preparing(it) if it.replaced.is_some() => {
                 it.replaced.iter().for_each(|it| it.store(&mut cib));
@@ -140,19 +146,24 @@ impl Trial {
     }
 
     /// Begins the revert to `reverted`. `lost` is its reason.
-    pub(super) fn reverting(&self, seen: &Seen, lost: Vec<NotRunning>, reverted: Element) -> Step {
-        let mut first = stops::affected(&seen.cib, &reverted, seen.now);
+    pub(super) fn reverting(
+        &self,
+        snapshot: &ClusterSnapshot,
+        lost: Vec<NotRunning>,
+        reverted: Element,
+    ) -> Step {
+        let mut first = stops::affected(&snapshot.cib, &reverted, snapshot.now);
         if first.is_empty() {
-            return self.reverted_to(seen, lost, reverted);
+            return self.reverted_to(snapshot, lost, reverted);
         }
         first.extend(self.stops().into_iter().flat_map(|it| it.resources));
         first.sort();
         first.dedup();
-        let mut cib = self.partly_reverted(&seen.cib, &reverted, &first);
+        let mut cib = self.partly_reverted(&snapshot.cib, &reverted, &first);
         stop_marks::add(&mut cib, &first);
-        Trial::confine(&seen.cib, &mut cib);
-        let stage = Stage::Reverting(Stops::new(first, &cib, seen.now, self.limits.timeout_s));
-        Trial { stage, lost, ..self.clone() }.advanced(seen, cib, Vec::new())
+        Trial::confine(&snapshot.cib, &mut cib);
+        let stage = Stage::Reverting(Stops::new(first, &cib, snapshot.now, self.limits.timeout_s));
+        Trial { stage, lost, ..self.clone() }.advanced(snapshot, cib, Vec::new())
     }
 
     /// Restores the primitives that need not stop. With its wrong parameters, a service would stay
@@ -170,19 +181,19 @@ impl Trial {
         if is_usable { partly } else { cib.clone() }
     }
 
-    fn reverted_to(&self, seen: &Seen, lost: Vec<NotRunning>, cib: Element) -> Step {
+    fn reverted_to(&self, snapshot: &ClusterSnapshot, lost: Vec<NotRunning>, cib: Element) -> Step {
         let next = Trial { stage: Stage::Reverted, lost, stopping: false, ..self.clone() };
-        next.advanced(seen, cib, Vec::new())
+        next.advanced(snapshot, cib, Vec::new())
     }
 
     /// Why the trial cannot go on without an administrator, in sentences.
-    pub(super) fn obstacle(&self, seen: &Seen) -> Option<String> {
+    pub(super) fn obstacle(&self, snapshot: &ClusterSnapshot) -> Option<String> {
         let stops = self.stops()?;
-        match self.progress(seen, &stops) {
+        match self.progress(snapshot, &stops) {
             Progress::Blocked(it) if self.is_reverted() => {
                 Some(format!("The revert waits. {}", it.why))
             }
-            Progress::Waiting(what) if stops.is_overdue(seen) => {
+            Progress::Waiting(what) if stops.is_overdue(snapshot) => {
                 Some(format!("The cluster is still waiting for {what}."))
             }
             _ => None,

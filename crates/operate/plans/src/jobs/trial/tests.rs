@@ -3,7 +3,7 @@ use scheduler::simulate::{Injections, inject};
 use status::jobs;
 
 use super::*;
-use crate::fixture::{finished, load, proposed, running, seen, settled};
+use crate::fixture::{finished, load, proposed, running, settled, snapshot};
 
 const CLUSTER: &str = "primitive a ocf:t:A\nprimitive web ocf:t:Web params password=old\n\
                        primitive z ocf:t:Z";
@@ -21,7 +21,7 @@ fn committed(change: &str) -> (Element, Element) {
 
 fn on_trial(old: &Element, change: &str) -> Element {
     let mut new = load(old, change);
-    Trial::begin(&seen(old), &new, Limits::default()).unwrap().store(&mut new);
+    Trial::begin(&snapshot(old), &new, Limits::default()).unwrap().store(&mut new);
     new
 }
 
@@ -54,10 +54,10 @@ fn with_attribute(cib: &Element, name: &str, value: &str) -> Element {
 }
 
 fn next(cib: &Element, idle_s: u64) -> Step {
-    let mut seen = seen(cib);
-    seen.now = after(seen.now, 100);
-    seen.idle_for = seen.idle_for.map(|_| Duration::from_secs(idle_s));
-    Trial::of(cib).unwrap().unwrap().next(&seen)
+    let mut snapshot = snapshot(cib);
+    snapshot.now = after(snapshot.now, 100);
+    snapshot.idle_for = snapshot.idle_for.map(|_| Duration::from_secs(idle_s));
+    Trial::of(cib).unwrap().unwrap().next(&snapshot)
 }
 
 fn changed(step: Step) -> Element {
@@ -79,7 +79,7 @@ fn a_change_that_stops_a_service_is_reverted_with_its_password() {
 fn a_revert_and_its_cleanup_do_not_wait_for_other_services() {
     let while_busy = |cib: &Element| {
         let (now, dc) = (after(Time::now(), 100), admin::idle::DcState::Busy);
-        job(cib).next(&Seen { now, dc, idle_for: None, ..seen(cib) })
+        job(cib).next(&ClusterSnapshot { now, dc, idle_for: None, ..snapshot(cib) })
     };
     let new = committed(TYPO).1;
     assert!(matches!(while_busy(&new), Step::Wait(_)));
@@ -105,17 +105,17 @@ fn a_revert_keeps_later_changes() {
     let reverted = jobs::without(&changed(next(&later, 1))).to_text();
     assert!(reverted.contains("\"old\"") && reverted.contains("priority"), "{reverted}");
     let later = settled(&load(&broken, &TYPO.replace("new", "third")), &FAILING);
-    let late = Seen { now: after(Time::now(), 9999), ..seen(&later) };
+    let late = ClusterSnapshot { now: after(Time::now(), 9999), ..snapshot(&later) };
     assert_eq!(changed(Trial::of(&later).unwrap().unwrap().next(&late)), jobs::without(&later));
 }
 
 #[test]
 fn a_partition_without_quorum_decides_nothing() {
     let alone = settled(&committed(TYPO).1, &FAILING).with("have-quorum", "0");
-    let mut seen = seen(&alone);
-    seen.now = after(seen.now, 9999);
+    let mut snapshot = snapshot(&alone);
+    snapshot.now = after(snapshot.now, 9999);
     assert_eq!(
-        Trial::of(&alone).unwrap().unwrap().next(&seen),
+        Trial::of(&alone).unwrap().unwrap().next(&snapshot),
         Step::Wait("quorum and a DC".into())
     );
 }
@@ -143,7 +143,7 @@ fn unrelated_events_do_not_revert_a_change() {
         let banned = settled(&load(&idle, "location no a rule -inf: defined #uname"), &[]);
         let failed = settled(&with_result(&idle, "a_start_0@n1=6"), &[]);
         for cib in [banned, failed] {
-            assert!(Judge::new(&job(&cib), &seen(&cib)).has_lost());
+            assert!(Judge::new(&job(&cib), &snapshot(&cib)).has_lost());
             assert!(is_kept(&cib), "{change}");
         }
     }
@@ -154,22 +154,23 @@ fn only_the_failures_of_the_change_are_cleared_and_a_lost_request_is_repeated() 
     let broken = settled(&with_result(&committed(TYPO).1, "a_start_0@n1=6"), &FAILING);
     let mut cib = settled(&changed(next(&broken, 1)), &[]);
     assert_eq!(job(&cib).lost.len(), 1);
-    let next =
-        |cib: &Element| job(cib).next(&Seen { now: after(job(cib).deadline, 1), ..seen(cib) });
+    let next = |cib: &Element| {
+        job(cib).next(&ClusterSnapshot { now: after(job(cib).deadline, 1), ..snapshot(cib) })
+    };
     for _ in 0..CLEANUPS_MAX {
         let Step::Change(requests, changed) = next(&cib) else { panic!("no cleanup") };
         let (resource, node) = (Some("web".into()), Some("n3".into()));
         assert_eq!(requests, [Effect::Cleanup { resource, node }]);
         cib = changed;
         let again = with_result(&cib, FAILING[0]);
-        assert_eq!(job(&again).uncleared(&seen(&again)), []);
+        assert_eq!(job(&again).uncleared(&snapshot(&again)), []);
     }
     assert_eq!(changed(next(&cib)), jobs::without(&cib));
 }
 
 #[test]
 fn a_failed_stop_or_a_start_that_hangs_reverts_at_once() {
-    let busy = |cib: &Element| job(cib).next(&Seen { idle_for: None, ..seen(cib) });
+    let busy = |cib: &Element| job(cib).next(&ClusterSnapshot { idle_for: None, ..snapshot(cib) });
     let new = settled(&committed(TYPO).1, &[]);
     assert!(job(&changed(busy(&with_result(&new, "web_stop_0@n3=1")))).is_reverted());
     let mut failed = with_result(&new, "web_start_0@n3=1");
@@ -220,9 +221,10 @@ fn a_correction_replaces_the_trial_and_reverts_to_the_last_good_configuration() 
     let (old, new) = committed(TYPO);
     let broken = settled(&new, &FAILING);
     let unrelated = load(&broken, "property batch-limit=7");
-    assert!(Trial::begin(&seen(&broken), &unrelated, Limits::default()).is_err());
+    assert!(Trial::begin(&snapshot(&broken), &unrelated, Limits::default()).is_err());
     let corrected = settled(&on_trial(&broken, &TYPO.replace("new", "third")), &[]);
-    let (trial, idle) = (job(&corrected), Seen { idle_for: Some(QUIET), ..seen(&corrected) });
+    let (trial, idle) =
+        (job(&corrected), ClusterSnapshot { idle_for: Some(QUIET), ..snapshot(&corrected) });
     assert_eq!(trial.expected, job(&new).expected);
     let Step::Change(requests, cib) = trial.next(&idle) else { panic!("no cleanup") };
     assert!(requests.len() == 1 && !job(&cib).is_reverted());
@@ -277,15 +279,15 @@ fn a_new_agent_or_parameter_restarts_a_service_once() {
 #[test]
 fn a_service_that_is_moving_at_the_commit_is_judged() {
     let moving = with_result(&running(CLUSTER), "web_stop_0@n2=0");
-    assert_eq!(Count::of(seen(&moving).model.resource("web").unwrap()).running, 0);
+    assert_eq!(Count::of(snapshot(&moving).model.resource("web").unwrap()).running, 0);
     assert!(job(&on_trial(&moving, TYPO)).expected.iter().any(|it| it.resource == "web"));
 }
 
 const GROUP: &str = "primitive disk ocf:t:Disk\nprimitive db ocf:t:Db\ngroup g disk db";
 
 fn first_write(old: &Element, wanted: &Element) -> Element {
-    let trial = Trial::begin(&seen(old), wanted, Limits::default()).unwrap();
-    trial.first_write(&seen(old), (wanted, &[]), Force::No, "root").unwrap()
+    let trial = Trial::begin(&snapshot(old), wanted, Limits::default()).unwrap();
+    trial.first_write(&snapshot(old), (wanted, &[]), Force::No, "root").unwrap()
 }
 
 fn pruned(cib: &Element) -> Element {
@@ -308,10 +310,10 @@ fn a_revert_stops_new_resources_in_their_order_and_repairs_the_others_at_once() 
 #[test]
 fn a_revert_waits_for_a_resource_that_cannot_stop() {
     let new = settled(&committed(GROUP).1, &[]);
-    let reverting = changed(job(&new).cancel(&seen(&new)));
+    let reverting = changed(job(&new).cancel(&snapshot(&new)));
     let blocked = settled(&load(&reverting, "property maintenance-mode=true"), &[]);
     let idle_for = Some(Duration::from_secs(5));
-    let late = Seen { now: after(Time::now(), 9999), idle_for, ..seen(&blocked) };
+    let late = ClusterSnapshot { now: after(Time::now(), 9999), idle_for, ..snapshot(&blocked) };
     assert!(matches!(job(&blocked).next(&late), Step::Wait(_)));
     assert!(job(&blocked).obstacle(&late).unwrap().contains("cannot stop"));
 }
@@ -319,8 +321,8 @@ fn a_revert_waits_for_a_resource_that_cannot_stop() {
 #[test]
 fn without_fencing_only_a_failed_stop_does_not_delay_a_revert() {
     let new = settled(&committed(GROUP).1, &[]);
-    let reverting = changed(job(&new).cancel(&seen(&new)));
-    let node = seen(&new).model.resource("db").unwrap().instances[0].node.clone();
+    let reverting = changed(job(&new).cancel(&snapshot(&new)));
+    let node = snapshot(&new).model.resource("db").unwrap().instances[0].node.clone();
     let waits = |id| {
         let failed = settled(&reverting, &[&format!("{id}_stop_0@{node}=1")]);
         matches!(next(&failed, 5), Step::Wait(_))
@@ -333,12 +335,12 @@ fn without_fencing_only_a_failed_stop_does_not_delay_a_revert() {
 fn a_change_on_trial_follows_its_stops_and_its_revert_starts_the_resources() {
     let old = running(&format!("{CLUSTER}\n{GROUP}"));
     let preparing = first_write(&old, &pruned(&old));
-    assert_eq!(changed(job(&preparing).cancel(&seen(&preparing))), old);
+    assert_eq!(changed(job(&preparing).cancel(&snapshot(&preparing))), old);
     let (end, actions) = finished(&preparing);
     assert_eq!(actions, ["stop db", "stop disk"]);
     assert_eq!(end.child("configuration"), pruned(&old).child("configuration"));
     let checking = changed(next(&settled(&preparing, &[]), 1));
-    let (end, actions) = finished(&changed(job(&checking).cancel(&seen(&checking))));
+    let (end, actions) = finished(&changed(job(&checking).cancel(&snapshot(&checking))));
     assert_eq!(actions, ["start disk", "start db"]);
     assert_eq!(end.child("configuration"), old.child("configuration"));
 }
@@ -347,8 +349,8 @@ fn a_change_on_trial_follows_its_stops_and_its_revert_starts_the_resources() {
 fn an_abandoned_correction_leaves_the_first_change_on_trial() {
     let first = settled(&committed(GROUP).1, &[]);
     let second = first_write(&first, &pruned(&first));
-    assert!(Trial::begin(&seen(&second), &load(&second, TYPO), Limits::default()).is_err());
-    assert_eq!(job(&changed(job(&second).cancel(&seen(&second)))), job(&first));
+    assert!(Trial::begin(&snapshot(&second), &load(&second, TYPO), Limits::default()).is_err());
+    assert_eq!(job(&changed(job(&second).cancel(&snapshot(&second)))), job(&first));
 }
 
 #[test]
@@ -364,7 +366,7 @@ fn release_0_4_reads_no_stage_that_it_would_cut_short() {
     let checking = settled(&committed(GROUP).1, &[]);
     // It stops these before a revert of its own.
     assert!(is_read(&checking) && stored(&checking)["added"] == serde_json::json!(["db", "disk"]));
-    assert!(!is_read(&changed(job(&checking).cancel(&seen(&checking)))));
+    assert!(!is_read(&changed(job(&checking).cancel(&snapshot(&checking)))));
     assert!(!is_read(&first_write(&checking, &pruned(&checking))));
 }
 

@@ -5,31 +5,33 @@ use status::jobs::turn::{Holder, Progress, Stage, Turn};
 use xml::Element;
 
 use super::standby;
-use crate::Seen;
+use crate::ClusterSnapshot;
 use crate::error::{Error, ErrorKind, Result};
 
 /// The CIB that records the end of a program of `quorate maintain`. `failure` is a clause.
-pub fn report(turn: &Turn, seen: &Seen, failure: Option<&str>) -> Result<Element> {
+pub fn report(turn: &Turn, snapshot: &ClusterSnapshot, failure: Option<&str>) -> Result<Element> {
     let reported = match failure {
-        None => Turn { progress: Progress::Succeeded, ..turn.clone().at(Stage::Working, seen.now) },
-        Some(why) => turn.clone().at(Stage::Failed { why: why.to_owned() }, seen.now),
+        None => {
+            Turn { progress: Progress::Succeeded, ..turn.clone().at(Stage::Working, snapshot.now) }
+        }
+        Some(why) => turn.clone().at(Stage::Failed { why: why.to_owned() }, snapshot.now),
     };
     // Only the reboot has failed, so the node can run services.
     if failure.is_some() && turn.progress == Progress::Succeeded {
-        return standby::ended_with(seen, &reported);
+        return standby::ended_with(snapshot, &reported);
     }
-    let mut cib = seen.cib.clone();
+    let mut cib = snapshot.cib.clone();
     reported.store(&mut cib);
     Ok(cib)
 }
 
 /// Services must not start on a node that a command or a job is changing.
-fn require_no_work(turn: &Turn, seen: &Seen, is_forced: bool) -> Result<()> {
+fn require_no_work(turn: &Turn, snapshot: &ClusterSnapshot, is_forced: bool) -> Result<()> {
     let is_at_work = turn.stage == Stage::Working
         && match turn.holder {
             Holder::Command { .. } => turn.progress == Progress::Begun,
             Holder::Job { .. } | Holder::Test => true,
-            Holder::Unknown | Holder::Hand => !seen.is_stuck(turn),
+            Holder::Unknown | Holder::Hand => !snapshot.is_stuck(turn),
         };
     if is_forced || !is_at_work {
         return Ok(());
@@ -42,18 +44,18 @@ fn require_no_work(turn: &Turn, seen: &Seen, is_forced: bool) -> Result<()> {
 }
 
 /// The CIB in which the node's standby has ended. Its turn, if it has one, waits for its replicas.
-pub fn undrain(seen: &Seen, node: &str, is_forced: bool) -> Result<Element> {
-    let Some(turn) = Turn::of(&seen.cib)?.filter(|it| it.node == node) else {
-        return standby::ended(seen, node);
+pub fn undrain(snapshot: &ClusterSnapshot, node: &str, is_forced: bool) -> Result<Element> {
+    let Some(turn) = Turn::of(&snapshot.cib)?.filter(|it| it.node == node) else {
+        return standby::ended(snapshot, node);
     };
-    require_no_work(&turn, seen, is_forced)?;
-    standby::ended_with(seen, &turn.at(Stage::Returning, seen.now))
+    require_no_work(&turn, snapshot, is_forced)?;
+    standby::ended_with(snapshot, &turn.at(Stage::Returning, snapshot.now))
 }
 
 /// The CIB without the turn, and without the standby that it has set.
-pub fn cancel(turn: &Turn, seen: &Seen, is_forced: bool) -> Result<Element> {
-    require_no_work(turn, seen, is_forced)?;
-    let mut cib = standby::ended_with(seen, turn)?;
+pub fn cancel(turn: &Turn, snapshot: &ClusterSnapshot, is_forced: bool) -> Result<Element> {
+    require_no_work(turn, snapshot, is_forced)?;
+    let mut cib = standby::ended_with(snapshot, turn)?;
     Turn::remove(&mut cib);
     Ok(cib)
 }

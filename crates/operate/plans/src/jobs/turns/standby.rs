@@ -13,7 +13,7 @@ use status::model::Time;
 use xml::Element;
 
 use crate::error::{Error, ErrorKind, Result};
-use crate::{Op, Options, Seen, Summary, TOOL, staying};
+use crate::{ClusterSnapshot, Op, Options, Summary, TOOL, staying};
 
 pub(super) fn set(cib: &mut Element, node: &str, is_on: bool) -> Result<()> {
     let refused = |why: &dyn std::fmt::Display| Error::new(ErrorKind::Refused, why.to_string());
@@ -36,60 +36,61 @@ pub(super) fn begin(cib: &mut Element, node: &str, now: Time) -> Result<()> {
     Ok(())
 }
 
-pub(super) fn is_on(seen: &Seen, node: &str) -> bool {
-    seen.model.node(node).is_some_and(|it| it.standby)
+pub(super) fn is_on(snapshot: &ClusterSnapshot, node: &str) -> bool {
+    snapshot.model.node(node).is_some_and(|it| it.standby)
 }
 
-fn placement(seen: &Seen, node: &str, is_on: bool) -> Result<Placement> {
-    let mut cib = seen.cib.clone();
-    if is_on { begin(&mut cib, node, seen.now) } else { set(&mut cib, node, false) }?;
-    Ok(staying::reaction(&cib, seen.now).placement)
+fn placement(snapshot: &ClusterSnapshot, node: &str, is_on: bool) -> Result<Placement> {
+    let mut cib = snapshot.cib.clone();
+    if is_on { begin(&mut cib, node, snapshot.now) } else { set(&mut cib, node, false) }?;
+    Ok(staying::reaction(&cib, snapshot.now).placement)
 }
 
 /// What the cluster does if the node's drain begins now. `None` for an unknown node.
-pub fn plan_of_drain(seen: &Seen, node: &str) -> Option<Summary> {
-    let mut cib = seen.cib.clone();
-    begin(&mut cib, node, seen.now).ok()?;
-    Some(seen.predict(&cib, &[], &admin::secrets::of(&[&cib])).summary)
+pub fn plan_of_drain(snapshot: &ClusterSnapshot, node: &str) -> Option<Summary> {
+    let mut cib = snapshot.cib.clone();
+    begin(&mut cib, node, snapshot.now).ok()?;
+    Some(snapshot.predict(&cib, &[], &admin::secrets::of(&[&cib])).summary)
 }
 
 /// Where the resources would run without the node.
-pub(super) fn placement_without(seen: &Seen, node: &str) -> Result<Placement> {
-    placement(seen, node, true)
+pub(super) fn placement_without(snapshot: &ClusterSnapshot, node: &str) -> Result<Placement> {
+    placement(snapshot, node, true)
 }
 
 /// Where the resources would run if the node's standby ended.
-pub(super) fn placement_with(seen: &Seen, node: &str) -> Result<Placement> {
-    placement(seen, node, false)
+pub(super) fn placement_with(snapshot: &ClusterSnapshot, node: &str) -> Result<Placement> {
+    placement(snapshot, node, false)
 }
 
 /// The CIB in which the node is online, and no service moves back only for balance.
-pub(super) fn ended(seen: &Seen, node: &str) -> Result<Element> {
-    let mut cib = seen.cib.clone();
+pub(super) fn ended(snapshot: &ClusterSnapshot, node: &str) -> Result<Element> {
+    let mut cib = snapshot.cib.clone();
     set(&mut cib, node, false)?;
-    staying::hold(&mut cib, seen.now);
+    staying::hold(&mut cib, snapshot.now);
     Ok(cib)
 }
 
 /// The CIB that has `turn`, but not the standby that the turn has set.
-pub(super) fn ended_with(seen: &Seen, turn: &Turn) -> Result<Element> {
-    let mut cib = if turn.keeps_standby { seen.cib.clone() } else { ended(seen, &turn.node)? };
-    Turn::confine(&seen.cib, &mut cib);
+pub(super) fn ended_with(snapshot: &ClusterSnapshot, turn: &Turn) -> Result<Element> {
+    let mut cib =
+        if turn.keeps_standby { snapshot.cib.clone() } else { ended(snapshot, &turn.node)? };
+    Turn::confine(&snapshot.cib, &mut cib);
     // A later standby is an administrator's.
     Turn { keeps_standby: true, ..turn.clone() }.store(&mut cib);
     Ok(cib)
 }
 
 /// Notes for the user on a change that ends a standby.
-pub fn notes(seen: &Seen, after: &Element) -> Vec<String> {
-    let before = &seen.cib;
+pub fn notes(snapshot: &ClusterSnapshot, after: &Element) -> Vec<String> {
+    let before = &snapshot.cib;
     let nodes = ["configuration", "nodes"];
     let has_changed = before.at(&nodes) != after.at(&nodes);
-    let moves = if has_changed { staying::moves(after, seen.now) } else { Vec::new() };
+    let moves = if has_changed { staying::moves(after, snapshot.now) } else { Vec::new() };
     let moves = moves.into_iter().map(|(id, to)| {
         format!("{id} moves to {to}, because its scores there outweigh its resource-stickiness.")
     });
-    let restarts = has_changed.then(|| restarts(&staying::reaction(after, seen.now))).flatten();
+    let restarts = has_changed.then(|| restarts(&staying::reaction(after, snapshot.now))).flatten();
     stickiness_note(before, after).into_iter().chain(moves).chain(restarts).collect()
 }
 

@@ -6,13 +6,13 @@ use status::jobs::Job;
 use status::jobs::turn::{Holder, Progress, Stage, Turn};
 use status::model::{NodeKind, Resource};
 
+use super::deciding_host::DecidingHost;
 use super::for_job::drains_for_job;
-use super::here::Here;
 use super::need::{self, is_online, replicas};
 use super::standby;
-use crate::jobs::seen::Count;
+use crate::jobs::snapshot::Count;
 use crate::jobs::{QUIET, Step};
-use crate::{Effect, Seen};
+use crate::{ClusterSnapshot, Effect};
 
 /// Agents report the state of their replicas in the first monitors after a start.
 const HEALTHY_FOR: Duration = Duration::from_secs(2);
@@ -22,15 +22,15 @@ const RECONNECT_INTERVAL_S: u32 = 10;
 const INTERRUPTED: &str = "its command was interrupted";
 
 /// The next step. Any node may perform it.
-pub fn next(turn: &Turn, seen: &Seen, here: &Here) -> Step {
+pub fn next(turn: &Turn, snapshot: &ClusterSnapshot, here: &DecidingHost) -> Step {
     // Without a DC, the CIB may be outdated.
-    if !seen.can_decide() {
-        return Step::Wait(seen.activity());
+    if !snapshot.can_decide() {
+        return Step::Wait(snapshot.activity());
     }
-    if seen.model.node(&turn.node).is_none() {
-        return Step::edit(seen, Turn::remove);
+    if snapshot.model.node(&turn.node).is_none() {
+        return Step::edit(snapshot, Turn::remove);
     }
-    let state = State { turn, seen, here: Some(here).filter(|it| it.node == turn.node) };
+    let state = State { turn, snapshot, here: Some(here).filter(|it| it.node == turn.node) };
     match state.regular() {
         Step::Wait(what) => {
             state.rescue().or_else(|| state.reconnect()).unwrap_or(Step::Wait(what))
@@ -40,9 +40,12 @@ pub fn next(turn: &Turn, seen: &Seen, here: &Here) -> Step {
 }
 
 /// The services that the drain should have started or promoted on another node, but has not.
-pub fn missing<'a>(turn: &'a Turn, seen: &'a Seen) -> impl Iterator<Item = &'a Resource> {
+pub fn missing<'a>(
+    turn: &'a Turn,
+    snapshot: &'a ClusterSnapshot,
+) -> impl Iterator<Item = &'a Resource> {
     turn.expected.iter().filter_map(|expected| {
-        let service = seen.enabled(&expected.resource)?;
+        let service = snapshot.enabled(&expected.resource)?;
         let now = Count::of(service);
         (now.running == 0 || expected.is_promoted && now.promoted == 0).then_some(service)
     })
@@ -50,9 +53,9 @@ pub fn missing<'a>(turn: &'a Turn, seen: &'a Seen) -> impl Iterator<Item = &'a R
 
 struct State<'a> {
     turn: &'a Turn,
-    seen: &'a Seen,
+    snapshot: &'a ClusterSnapshot,
     /// `None` on other nodes than the turn's.
-    here: Option<&'a Here>,
+    here: Option<&'a DecidingHost>,
 }
 
 fn failed(why: impl Into<String>) -> Stage {
@@ -61,9 +64,9 @@ fn failed(why: impl Into<String>) -> Stage {
 
 impl State<'_> {
     fn regular(&self) -> Step {
-        let State { turn, seen, here } = *self;
-        let is_online = is_online(seen, &turn.node);
-        let is_standby_over = is_online && !standby::is_on(seen, &turn.node);
+        let State { turn, snapshot, here } = *self;
+        let is_online = is_online(snapshot, &turn.node);
+        let is_standby_over = is_online && !standby::is_on(snapshot, &turn.node);
         match (&turn.stage, &turn.holder) {
             (Stage::Drained | Stage::Draining, _) if is_standby_over => {
                 self.enter(Stage::Returning)
@@ -79,17 +82,17 @@ impl State<'_> {
             },
             (Stage::Rebooting { boot }, _) if here.is_some_and(|it| it.boot != *boot) => {
                 // Until the node's resources are probed, the cluster is not idle.
-                match is_online && seen.idle_for.is_some() {
+                match is_online && snapshot.idle_for.is_some() {
                     true => self.end_standby(Stage::Returning),
-                    false => Step::Wait(seen.activity()),
+                    false => Step::Wait(snapshot.activity()),
                 }
             }
             (Stage::Rebooting { .. }, _) if is_standby_over && self.is_stuck() => {
                 self.enter(Stage::Returning)
             }
-            (Stage::Returning, _) => match lack(turn, seen) {
+            (Stage::Returning, _) => match lack(turn, snapshot) {
                 Some(what) => Step::Wait(what),
-                None if self.is_idle_for(HEALTHY_FOR) => Step::edit(seen, Turn::remove),
+                None if self.is_idle_for(HEALTHY_FOR) => Step::edit(snapshot, Turn::remove),
                 None => Step::Wait("the cluster to stay idle".into()),
             },
             _ => self.wait(),
@@ -111,28 +114,28 @@ impl State<'_> {
 
     /// Stores `drained` when the services run elsewhere.
     fn drain(&self, drained: Turn) -> Step {
-        let (seen, node) = (self.seen, &self.turn.node);
+        let (snapshot, node) = (self.snapshot, &self.turn.node);
         let is_lost = |it: &&Resource| {
             let has_no_place = it.instances.is_empty() && it.may_run.iter().all(|at| at == node);
             let has_failed = it.failures.iter().any(|it| it.is_final && it.node != *node);
             self.is_idle_for(LOST_FOR) || has_failed && (has_no_place || self.is_idle_for(QUIET))
         };
-        if let Some(lost) = missing(self.turn, seen).find(is_lost) {
+        if let Some(lost) = missing(self.turn, snapshot).find(is_lost) {
             return self.end_standby(failed(format!("{} did not run on another node", lost.id)));
         }
-        let remaining = seen.model.node(node).and_then(|it| it.ran.first());
-        match (missing(self.turn, seen).next(), remaining.filter(|_| !self.turn.is_forced)) {
-            _ if !self.is_idle_for(QUIET) => Step::Wait(seen.activity()),
+        let remaining = snapshot.model.node(node).and_then(|it| it.ran.first());
+        match (missing(self.turn, snapshot).next(), remaining.filter(|_| !self.turn.is_forced)) {
+            _ if !self.is_idle_for(QUIET) => Step::Wait(snapshot.activity()),
             (Some(it), _) => Step::Wait(format!("{} to run on another node", it.id)),
             (None, Some(id)) => Step::Wait(format!("{id} to stop on {node}")),
-            (None, None) => Step::edit(seen, |cib| drained.store(cib)),
+            (None, None) => Step::edit(snapshot, |cib| drained.store(cib)),
         }
     }
 
     /// The cluster may have lost another node while the command ran.
     fn before_reboot(&self) -> Step {
         let Turn { node, is_forced, .. } = self.turn;
-        let obstacle = (!is_forced).then(|| need::obstacle(self.seen, node)).flatten();
+        let obstacle = (!is_forced).then(|| need::obstacle(self.snapshot, node)).flatten();
         match (obstacle, self.here) {
             _ if self.is_command_gone() => {
                 self.end_standby(failed(format!("{INTERRUPTED} before the reboot")))
@@ -151,9 +154,9 @@ impl State<'_> {
 
     /// Ends the standby if it keeps a service down, unless work on the node is in progress.
     fn rescue(&self) -> Option<Step> {
-        let State { turn, seen, .. } = *self;
+        let State { turn, snapshot, .. } = *self;
         // A cluster node reports the end of its command. A remote node does not.
-        let is_watched = seen.model.node(&turn.node)?.kind == NodeKind::Member;
+        let is_watched = snapshot.model.node(&turn.node)?.kind == NodeKind::Member;
         let is_free = match (&turn.stage, &turn.holder) {
             _ if drains_for_job(turn) => true,
             (Stage::Drained | Stage::Returning, _) | (_, Holder::Job { .. }) => false,
@@ -165,7 +168,8 @@ impl State<'_> {
             }
             _ => self.is_stuck(),
         };
-        let id = (is_free && !turn.keeps_standby).then(|| need::stranded(seen, &turn.node))??;
+        let id =
+            (is_free && !turn.keeps_standby).then(|| need::stranded(snapshot, &turn.node))??;
         Some(self.end_standby(match &turn.stage {
             Stage::Rebooting { .. } if !self.is_stuck() => turn.stage.clone(),
             // The job ends its turn itself.
@@ -178,15 +182,15 @@ impl State<'_> {
     /// After a remote daemon has stopped, the cluster connects again only in its next transition.
     /// Storing the turn starts one, because that raises the epoch.
     fn reconnect(&self) -> Option<Step> {
-        let State { turn, seen, .. } = *self;
-        seen.model.node(&turn.node).filter(|it| it.kind == NodeKind::Remote && it.clean)?;
-        let connection = seen.enabled(&turn.node).filter(|it| it.instances.is_empty())?;
+        let State { turn, snapshot, .. } = *self;
+        snapshot.model.node(&turn.node).filter(|it| it.kind == NodeKind::Remote && it.clean)?;
+        let connection = snapshot.enabled(&turn.node).filter(|it| it.instances.is_empty())?;
         let is_due = matches!(turn.stage, Stage::Working | Stage::Returning)
             && !self.is_stuck()
-            && turn.reconnected.is_none_or(|at| seen.has_lasted(at, RECONNECT_INTERVAL_S));
+            && turn.reconnected.is_none_or(|at| snapshot.has_lasted(at, RECONNECT_INTERVAL_S));
         is_due.then(|| {
-            let mut cib = seen.cib.clone();
-            Turn { reconnected: Some(seen.now), ..turn.clone() }.store(&mut cib);
+            let mut cib = snapshot.cib.clone();
+            Turn { reconnected: Some(snapshot.now), ..turn.clone() }.store(&mut cib);
             let cleanup = Effect::Cleanup { resource: Some(turn.node.clone()), node: None };
             Step::Change(Vec::from_iter((!connection.failures.is_empty()).then_some(cleanup)), cib)
         })
@@ -194,11 +198,11 @@ impl State<'_> {
 
     /// An observer may have missed the short transition with which the stage began.
     fn is_idle_for(&self, time: Duration) -> bool {
-        self.seen.age(self.turn.stage_since) >= time && self.seen.is_idle_for(time)
+        self.snapshot.age(self.turn.stage_since) >= time && self.snapshot.is_idle_for(time)
     }
 
     fn is_stuck(&self) -> bool {
-        self.seen.is_stuck(self.turn)
+        self.snapshot.is_stuck(self.turn)
     }
 
     fn is_command_gone(&self) -> bool {
@@ -206,7 +210,7 @@ impl State<'_> {
     }
 
     fn at(&self, stage: Stage) -> Turn {
-        self.turn.clone().at(stage, self.seen.now)
+        self.turn.clone().at(stage, self.snapshot.now)
     }
 
     fn wait(&self) -> Step {
@@ -214,27 +218,27 @@ impl State<'_> {
     }
 
     fn enter(&self, stage: Stage) -> Step {
-        Step::edit(self.seen, |cib| self.at(stage).store(cib))
+        Step::edit(self.snapshot, |cib| self.at(stage).store(cib))
     }
 
     fn end_standby(&self, stage: Stage) -> Step {
-        match standby::ended_with(self.seen, &self.at(stage)) {
+        match standby::ended_with(self.snapshot, &self.at(stage)) {
             Ok(cib) => Step::Change(Vec::new(), cib),
             Err(error) => Step::Wait(format!("the standby of {} to end. {error}", self.turn.node)),
         }
     }
 }
 
-/// What the returning node still lacks, to follow "Waiting for".
-fn lack(turn: &Turn, seen: &Seen) -> Option<String> {
-    if !is_online(seen, &turn.node) {
+/// What the returning node still lacks, as a phrase that completes "Waiting for".
+fn lack(turn: &Turn, snapshot: &ClusterSnapshot) -> Option<String> {
+    if !is_online(snapshot, &turn.node) {
         return Some(format!("{} to join the cluster", turn.node));
     }
-    if seen.idle_for.is_none() {
-        return Some(seen.activity());
+    if snapshot.idle_for.is_none() {
+        return Some(snapshot.activity());
     }
     turn.replicas.iter().find_map(|was| {
-        let (id, now) = (&was.resource, replicas(seen, seen.enabled(&was.resource)?));
+        let (id, now) = (&was.resource, replicas(snapshot, snapshot.enabled(&was.resource)?));
         if now.running < was.running {
             return Some(format!(
                 "{id} to run on {} nodes again, not {}",

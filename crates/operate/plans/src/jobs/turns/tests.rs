@@ -9,9 +9,9 @@ use status::readings::Member;
 use xml::Element;
 
 use super::*;
-use crate::fixture::{load, running, seen, settled};
+use crate::fixture::{load, running, settled, snapshot};
 use crate::jobs::Step;
-use crate::{Seen, staying};
+use crate::{ClusterSnapshot, staying};
 
 const DATABASE: &str = "primitive db ocf:t:Db\nclone db-ha db meta promotable=true\n\
     node n1 attributes master-db=100\nnode n2 attributes master-db=10";
@@ -27,30 +27,33 @@ fn request(node: &str, holder: Holder) -> Request {
     Request { node, holder, owner, timeout_s: 3600, is_forced: false }
 }
 
-fn on(node: &str) -> Here {
-    Here { node: node.into(), ..Here::default() }
+fn on(node: &str) -> DecidingHost {
+    DecidingHost { node: node.into(), ..DecidingHost::default() }
 }
 
-fn abandoned(node: &str) -> Here {
-    Here { is_command_gone: true, ..on(node) }
+fn abandoned(node: &str) -> DecidingHost {
+    DecidingHost { is_command_gone: true, ..on(node) }
 }
 
 fn turn(cib: &Element) -> Turn {
     Turn::of(cib).unwrap().unwrap()
 }
 
-fn changed(cib: &Element, here: &Here) -> Option<Element> {
+fn changed(cib: &Element, here: &DecidingHost) -> Option<Element> {
     let now = Time::from_s(turn(cib).stage_since.s().max(Time::now().s()) + 3);
-    let seen =
-        Seen { now, idle_for: seen(cib).idle_for.map(|_| Duration::from_secs(2)), ..seen(cib) };
-    match next(&turn(cib), &seen, here) {
+    let snapshot = ClusterSnapshot {
+        now,
+        idle_for: snapshot(cib).idle_for.map(|_| Duration::from_secs(2)),
+        ..snapshot(cib)
+    };
+    match next(&turn(cib), &snapshot, here) {
         Step::Change(_, cib) => Some(cib),
         Step::Wait(_) => None,
     }
 }
 
 fn taken(cib: &Element, node: &str, holder: Holder) -> Element {
-    take(&seen(cib), &request(node, holder)).unwrap()
+    take(&snapshot(cib), &request(node, holder)).unwrap()
 }
 
 fn drained(cib: &Element, node: &str, holder: Holder) -> Element {
@@ -58,7 +61,7 @@ fn drained(cib: &Element, node: &str, holder: Holder) -> Element {
 }
 
 fn reported(cib: &Element, failure: Option<&str>) -> Element {
-    report(&turn(cib), &seen(cib), failure).unwrap()
+    report(&turn(cib), &snapshot(cib), failure).unwrap()
 }
 
 fn late(cib: &Element) -> Element {
@@ -71,7 +74,7 @@ fn late(cib: &Element) -> Element {
 #[track_caller]
 fn assert_state(cib: &Element, activity: &str, is_in_standby: bool) {
     assert!(turn(cib).activity().contains(activity), "{:?}", turn(cib));
-    assert_eq!(standby::is_on(&seen(cib), "n1"), is_in_standby);
+    assert_eq!(standby::is_on(&snapshot(cib), "n1"), is_in_standby);
 }
 
 fn without_nodes(cib: &Element, names: &[&str]) -> Element {
@@ -83,7 +86,7 @@ fn without_nodes(cib: &Element, names: &[&str]) -> Element {
 
 #[test]
 fn a_node_waits_while_the_cluster_needs_it() {
-    let of = |text: &str| obstacle(&seen(&running(text)), "n1").map(|it| it.reason);
+    let of = |text: &str| obstacle(&snapshot(&running(text)), "n1").map(|it| it.reason);
     assert_eq!(of(DATABASE), None);
     assert_eq!(
         of(&DATABASE.replace("n2 attributes master-db=10", "n2")).unwrap(),
@@ -96,36 +99,37 @@ fn a_node_waits_while_the_cluster_needs_it() {
         [1, 2, 3].map(|id| Member { id, name: format!("n{id}"), votes: 1 + u32::from(id == 1) });
     let observed = Observed { votes: Some(votes), ..Observed::default() };
     let voters = Voters::new(&observed, &members, Default::default());
-    let weighted = Seen::new(running(""), voters, &Default::default());
-    let weighted = Seen { idle_for: Some(Duration::ZERO), ..weighted };
+    let weighted = ClusterSnapshot::new(running(""), voters, &Default::default());
+    let weighted = ClusterSnapshot { idle_for: Some(Duration::ZERO), ..weighted };
     assert_eq!(obstacle(&weighted, "n2"), None);
     assert!(obstacle(&weighted, "n1").unwrap().reason.contains("quorum"));
     for absence in [Absence::Restart, Absence::Removal] {
-        assert!(matches!(take_for_job(&weighted, "n1", "j", absence), Err(Hindrance::Needed(_))));
+        assert!(matches!(take_for_job(&weighted, "n1", "j", absence), Err(TurnRefusal::Needed(_))));
         assert!(take_for_job(&weighted, "n2", "j", absence).is_ok());
     }
 }
 
 #[test]
 fn the_promoted_node_goes_last_and_only_one_has_the_turn() {
-    let idle = seen(&running(DATABASE));
+    let idle = snapshot(&running(DATABASE));
     assert!(delay(&idle, "n1") > delay(&idle, "n2"));
-    let second = take(&seen(&taken(&idle.cib, "n2", Holder::Hand)), &request("n3", Holder::Hand));
+    let second =
+        take(&snapshot(&taken(&idle.cib, "n2", Holder::Hand)), &request("n3", Holder::Hand));
     assert!(second.unwrap_err().detail.contains("n2 has the turn"));
 }
 
 #[test]
 fn taking_the_last_replica_is_a_warning() {
-    assert!(warnings(&seen(&running(DATABASE)), "n2").is_empty());
+    assert!(warnings(&snapshot(&running(DATABASE)), "n2").is_empty());
     let two = running(&format!("{DATABASE}\nlocation l db-ha -inf: n3"));
-    assert_eq!(warnings(&seen(&two), "n2"), ["db has no replica until n2 is back."]);
+    assert_eq!(warnings(&snapshot(&two), "n2"), ["db has no replica until n2 is back."]);
 }
 
 #[test]
 fn the_turn_ends_after_the_reboot_when_the_replicas_are_back() {
     let done = reported(&drained(&running(DATABASE), "n2", command(1, true)), None);
     let out = changed(&done, &on("n2")).unwrap();
-    let booted = |node| Here { boot: "new".into(), ..abandoned(node) };
+    let booted = |node| DecidingHost { boot: "new".into(), ..abandoned(node) };
     assert_eq!(changed(&out, &abandoned("n2")), None);
     assert_eq!(changed(&out, &booted("n3")), None);
     let returning = changed(&out, &booted("n2")).unwrap();
@@ -151,9 +155,10 @@ fn a_fence_device_that_the_drain_stops_does_not_prevent_the_reboot() {
 
 #[test]
 fn idle_time_from_before_a_stage_does_not_count() {
-    let back = undrain(&seen(&drained(&running(WEB), "n2", Holder::Hand)), "n2", false).unwrap();
+    let back =
+        undrain(&snapshot(&drained(&running(WEB), "n2", Holder::Hand)), "n2", false).unwrap();
     let (now, idle_for) = (turn(&back).stage_since, Some(Duration::from_secs(60)));
-    let step = next(&turn(&back), &Seen { now, idle_for, ..seen(&back) }, &on("n1"));
+    let step = next(&turn(&back), &ClusterSnapshot { now, idle_for, ..snapshot(&back) }, &on("n1"));
     assert!(matches!(step, Step::Wait(_)));
 }
 
@@ -161,8 +166,8 @@ fn idle_time_from_before_a_stage_does_not_count() {
 fn a_node_that_does_not_return_is_a_problem() {
     let done = reported(&drained(&running(DATABASE), "n2", command(1, true)), None);
     let out = changed(&done, &on("n2")).unwrap();
-    assert_eq!(seen(&out).model.problems[0].id, "planned_work:n2");
-    let worst = &seen(&late(&out)).model.problems[0];
+    assert_eq!(snapshot(&out).model.problems[0].id, "planned_work:n2");
+    let worst = &snapshot(&late(&out)).model.problems[0];
     assert_eq!((&*worst.id, worst.level), ("planned_work_stuck:n2", Level::Act));
 }
 
@@ -184,15 +189,15 @@ fn a_drain_ends_with_its_standby_or_its_node() {
 #[test]
 fn work_in_progress_keeps_its_turn() {
     let waits =
-        |cib, holder| matches!(ask(&seen(cib), &request("n1", holder)), Ok(Answer::Wait(_)));
+        |cib, holder| matches!(ask(&snapshot(cib), &request("n1", holder)), Ok(Answer::Wait(_)));
     let by_hand = drained(&running(WEB), "n1", Holder::Hand);
     assert!(waits(&by_hand, command(2, false)));
     assert_eq!(taken(&by_hand, "n1", Holder::Hand), by_hand);
     let working = drained(&running(WEB), "n1", command(1, false));
     assert!(waits(&working, command(2, false)) && waits(&working, Holder::Hand));
-    assert!(undrain(&seen(&working), "n1", false).unwrap_err().more.needs_force);
-    assert!(cancel(&turn(&working), &seen(&working), false).unwrap_err().more.needs_force);
-    assert_state(&undrain(&seen(&working), "n1", true).unwrap(), "not healthy yet", false);
+    assert!(undrain(&snapshot(&working), "n1", false).unwrap_err().more.needs_force);
+    assert!(cancel(&turn(&working), &snapshot(&working), false).unwrap_err().more.needs_force);
+    assert_state(&undrain(&snapshot(&working), "n1", true).unwrap(), "not healthy yet", false);
 }
 
 #[test]
@@ -203,7 +208,8 @@ fn an_interrupted_command_leaves_the_standby_only_if_its_work_is_half_done() {
     assert_eq!(changed(&working, &abandoned("n2")), None);
     assert_state(&after(&working), "interrupted", true);
     assert_state(&after(&reported(&working, None)), "before the reboot", false);
-    let Ok(Answer::Take(again)) = ask(&seen(&after(&working)), &request("n1", command(2, true)))
+    let Ok(Answer::Take(again)) =
+        ask(&snapshot(&after(&working)), &request("n1", command(2, true)))
     else {
         panic!("the command cannot be repeated")
     };
@@ -228,35 +234,35 @@ fn a_service_returns_to_a_node_on_which_no_work_is_in_progress() {
 fn services_do_not_move_back_for_balance() {
     let idle = running("primitive a ocf:t:A\nprimitive b ocf:t:B\nprimitive c ocf:t:C");
     let out = drained(&idle, "n1", Holder::Hand);
-    let back = undrain(&seen(&out), "n1", false).unwrap();
+    let back = undrain(&snapshot(&out), "n1", false).unwrap();
     assert_eq!(staying::moves(&back, Time::now()), []);
-    assert_eq!(notes(&seen(&out), &back), [""; 0]);
+    assert_eq!(notes(&snapshot(&out), &back), [""; 0]);
     // Without the default that the drain has added, the return adds it.
     let mut bare = out.clone();
     bare.child_or_new("configuration").retain_children(|it| it.name() != "rsc_defaults");
-    let back = undrain(&seen(&bare), "n1", false).unwrap();
+    let back = undrain(&snapshot(&bare), "n1", false).unwrap();
     assert_eq!(staying::moves(&back, Time::now()), []);
-    assert_eq!(notes(&seen(&bare), &back), [staying::NOTE]);
+    assert_eq!(notes(&snapshot(&bare), &back), [staying::NOTE]);
     let with_roles = drained(&load(&idle, "property enable-acl=true"), "n1", Holder::Hand);
     assert_eq!(with_roles.at(&["configuration", "rsc_defaults"]), None);
     let preferred = load(&out, "location l a 100: n1");
-    let notes = notes(&seen(&preferred), &undrain(&seen(&preferred), "n1", false).unwrap());
+    let notes = notes(&snapshot(&preferred), &undrain(&snapshot(&preferred), "n1", false).unwrap());
     assert!(notes.iter().any(|it| it.starts_with("a moves to n1")), "{notes:?}");
 }
 
 #[test]
 fn an_unreadable_turn_is_reported_and_not_free() {
     let drained = drained(&running(DATABASE), "n3", Holder::Hand);
-    let later = seen(&xml::parse(&drained.to_text().replace("Drained", "Unknown")).unwrap());
+    let later = snapshot(&xml::parse(&drained.to_text().replace("Drained", "Unknown")).unwrap());
     let why = obstacle(&later, "n1").unwrap().reason;
     assert!(why.starts_with("Cannot read the job quorate-job-turn"), "{why}");
     assert_eq!(take(&later, &request("n1", Holder::Hand)).unwrap_err().detail, why);
     assert_eq!(undrain(&later, "n3", false).unwrap_err().detail, why);
-    assert!(matches!(restart(&later.cib, "n1"), Err(Hindrance::Needed(_))));
+    assert!(matches!(restart(&later.cib, "n1"), Err(TurnRefusal::Needed(_))));
 }
 
-fn restart(cib: &Element, node: &str) -> Result<Element, Hindrance> {
-    take_for_job(&seen(cib), node, "j", Absence::Restart)
+fn restart(cib: &Element, node: &str) -> Result<Element, TurnRefusal> {
+    take_for_job(&snapshot(cib), node, "j", Absence::Restart)
 }
 
 #[test]
@@ -265,9 +271,9 @@ fn a_job_restarts_one_node_at_a_time() {
     assert_state(&first, "restart", false);
     assert_eq!(restart(&first, "n1").as_ref(), Ok(&first));
     assert_eq!(changed(&first, &abandoned("n1")), None);
-    assert_eq!(end_for_job(&seen(&first), "other"), first);
-    let returning = end_for_job(&seen(&first), "j");
-    assert!(matches!(restart(&returning, "n2"), Err(Hindrance::Busy(_))));
+    assert_eq!(end_for_job(&snapshot(&first), "other"), first);
+    let returning = end_for_job(&snapshot(&first), "j");
+    assert!(matches!(restart(&returning, "n2"), Err(TurnRefusal::Busy(_))));
     assert!(restart(&changed(&returning, &on("n3")).unwrap(), "n2").is_ok());
 }
 
@@ -276,8 +282,8 @@ fn a_job_does_not_take_a_node_that_is_needed() {
     let partner_out = drained(&running(WEB), "n2", Holder::Hand);
     for cib in [running(PINNED), running("property maintenance-mode=true"), partner_out] {
         for absence in [Absence::Restart, Absence::Removal] {
-            let result = take_for_job(&seen(&cib), "n1", "j", absence);
-            assert!(matches!(result, Err(Hindrance::Needed(_))), "{result:?}");
+            let result = take_for_job(&snapshot(&cib), "n1", "j", absence);
+            assert!(matches!(result, Err(TurnRefusal::Needed(_))), "{result:?}");
         }
     }
     assert!(restart(&without_nodes(&running(PINNED), &["n2", "n3"]), "n1").is_ok());
@@ -287,47 +293,47 @@ fn a_job_does_not_take_a_node_that_is_needed() {
 fn a_node_restarts_for_sbd_while_a_missing_fence_device_blocks_its_services() {
     let blocked = settled(&load(&running(PINNED), "property stonith-enabled=true"), &[]);
     assert!(restart(&blocked, "n1").is_ok());
-    assert!(take_for_job(&seen(&blocked), "n1", "j", Absence::Removal).is_err());
+    assert!(take_for_job(&snapshot(&blocked), "n1", "j", Absence::Removal).is_err());
 }
 
 #[test]
 fn a_node_with_a_failed_unmanaged_service_is_not_removed() {
     let unmanaged = load(&running(""), "primitive a ocf:t:A meta maintenance=true");
-    let failed = seen(&settled(&unmanaged, &["a_monitor_0@n1=1"]));
+    let failed = snapshot(&settled(&unmanaged, &["a_monitor_0@n1=1"]));
     let remove = |node| take_for_job(&failed, node, "j", Absence::Removal);
-    assert!(matches!(remove("n1"), Err(Hindrance::Needed(_))));
+    assert!(matches!(remove("n1"), Err(TurnRefusal::Needed(_))));
     assert!(remove("n2").is_ok());
 }
 
 #[test]
 fn a_drained_node_stays_drained_after_a_job() {
-    let out = seen(&drained(&running(WEB), "n1", Holder::Hand));
+    let out = snapshot(&drained(&running(WEB), "n1", Holder::Hand));
     for absence in [Absence::Restart, Absence::Removal] {
         let held = take_for_job(&out, "n1", "j", absence).unwrap();
-        assert_state(&end_for_job(&seen(&held), "j"), "by hand", true);
+        assert_state(&end_for_job(&snapshot(&held), "j"), "by hand", true);
     }
 }
 
 #[test]
 fn a_node_is_drained_for_its_removal_unless_a_service_needs_it() {
-    let drain = |cib: &Element| drain_for_job(&seen(cib), "n1", "j");
-    let held = take_for_job(&seen(&running(WEB)), "n1", "j", Absence::Removal).unwrap();
+    let drain = |cib: &Element| drain_for_job(&snapshot(cib), "n1", "j");
+    let held = take_for_job(&snapshot(&running(WEB)), "n1", "j", Absence::Removal).unwrap();
     let moving = drain(&held).unwrap().unwrap();
-    assert!(matches!(drain(&moving), Err(Hindrance::Busy(_))));
+    assert!(matches!(drain(&moving), Err(TurnRefusal::Busy(_))));
     assert_eq!(drain(&settled(&moving, &[])), Ok(None));
-    assert!(!standby::is_on(&seen(&end_for_job(&seen(&moving), "j")), "n1"));
+    assert!(!standby::is_on(&snapshot(&end_for_job(&snapshot(&moving), "j")), "n1"));
     let failed = settled(&moving, &["a_start_0@n2=1"]);
-    assert!(matches!(drain(&failed), Err(Hindrance::Needed(_))));
+    assert!(matches!(drain(&failed), Err(TurnRefusal::Needed(_))));
     let back = settled(&changed(&failed, &on("n3")).unwrap(), &[]);
-    assert!(!standby::is_on(&seen(&back), "n1"));
-    assert!(matches!(drain(&back), Err(Hindrance::Needed(_))));
-    assert_eq!(Turn::of(&end_for_job(&seen(&back), "j")), Ok(None));
+    assert!(!standby::is_on(&snapshot(&back), "n1"));
+    assert!(matches!(drain(&back), Err(TurnRefusal::Needed(_))));
+    assert_eq!(Turn::of(&end_for_job(&snapshot(&back), "j")), Ok(None));
 }
 
 #[test]
 fn a_removal_does_not_hand_a_nodes_own_resource_to_another() {
     let own = "primitive data ocf:t:Data\nlocation own data resource-discovery=exclusive 0: n2";
-    let obstacle = |text: &str| removal_obstacle(&seen(&running(text)), "n2");
+    let obstacle = |text: &str| removal_obstacle(&snapshot(&running(text)), "n2");
     let refusal = obstacle(own).unwrap();
     assert!(refusal.starts_with("data belongs to n2, but would start on"), "{refusal}");
     let by_rule = own.replace("exclusive 0: n2", "never rule -inf: #uname ne n2");

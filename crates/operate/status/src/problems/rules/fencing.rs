@@ -4,7 +4,7 @@ use scheduler::fence_devices::device_users;
 
 use super::Checker::{self, Commit, Doctor, Plan, Status};
 use super::Setup;
-use crate::coverage::{NodeCoverage, Obstacle, Risk, Verdict};
+use crate::coverage::{Fenceability, NodeCoverage, Obstacle, Risk};
 use crate::problems::Level::{Act, Watch};
 use crate::problems::Severity::{Error, Warning};
 use crate::problems::table::row;
@@ -88,8 +88,8 @@ pub(in crate::problems) fn no_fence_device(setup: &Setup<'_>, checker: Checker) 
 pub fn of_node(node: &NodeCoverage) -> Problem {
     let advice = "repair the node's fence device, or add one with `quorate cluster add-fence`";
     let problem = match node.verdict() {
-        Verdict::Yes => Problem::good(Kind::Fencing, node.to_string()),
-        Verdict::Unknown => Problem::note(Kind::Fencing, node.to_string()),
+        Fenceability::Yes => Problem::good(Kind::Fencing, node.to_string()),
+        Fenceability::Unknown => Problem::note(Kind::Fencing, node.to_string()),
         _ => Problem::warning(Kind::NodeNotFenceable, node.to_string(), advice),
     };
     problem.about(Subject::Node(node.node.clone()))
@@ -111,7 +111,7 @@ pub(super) fn nodes(setup: &Setup<'_>, checker: Checker) -> Vec<Problem> {
 fn not_fenceable(setup: &Setup<'_>, node: &NodeCoverage, checker: Checker) -> Problem {
     let (sched, services, name) = (&setup.view.sched, services(setup.view), &node.node);
     let subject = Subject::Node(name.clone());
-    let attempts = node.attempts.iter().filter(|it| it.verdict() == Verdict::NotNow);
+    let attempts = node.attempts.iter().filter(|it| it.verdict() == Fenceability::NotNow);
     let failed = attempts.flat_map(|it| &it.means).filter(|it| it.effect == Err(Obstacle::Failed));
     let failed: Vec<&str> = failed.map(|it| it.id.as_str()).collect();
     let devices = services.iter().filter(|it| failed.contains(&it.id.as_str()));

@@ -10,7 +10,7 @@ use crate::incident::time_of_day;
 use crate::model::ReadyState;
 use crate::problems::table::{Finding, names, row};
 use crate::problems::{Kind, Level, Problem, Service, Severity, Subject, services};
-use crate::readiness::{Judge, Note, Readiness, Verdict, joined};
+use crate::readiness::{CheckResult, Judge, Note, Readiness, joined};
 
 const CHECK_AGAIN: &str = "quorate doctor";
 
@@ -108,13 +108,14 @@ pub fn of_arrivals(judge: Judge<'_>, after: &Placement) -> Vec<Problem> {
 }
 
 pub fn of_resource_risk(id: &str, nodes: &[String], note: &Note) -> Problem {
-    let kind = if note.verdict == Verdict::Hint { Kind::NotPrepared } else { Kind::ResourceUnsafe };
+    let kind =
+        if note.verdict == CheckResult::Hint { Kind::NotPrepared } else { Kind::ResourceUnsafe };
     let text = format!("{id} on {}: {}.", names(nodes), note.text);
     let problem = row(Level::Watch, kind, Subject::Resource(id.into()), text);
     warning(problem.help("Correct this, then check again.").command(CHECK_AGAIN, None))
 }
 
-fn resource_notes(view: &View, verdict: Verdict) -> impl Iterator<Item = Problem> {
+fn resource_notes(view: &View, verdict: CheckResult) -> impl Iterator<Item = Problem> {
     checked_services(view).into_iter().filter_map(move |Service { id, .. }| {
         let of = |node| Some((node, view.readiness.hosts.get(node)?.found.resources.get(&id)?));
         let all = online(view)
@@ -126,12 +127,12 @@ fn resource_notes(view: &View, verdict: Verdict) -> impl Iterator<Item = Problem
 }
 
 /// The notes with this verdict on the node's next boot.
-pub fn of_rejoin(readiness: &Readiness, node: &str, verdict: Verdict) -> Option<Problem> {
+pub fn of_rejoin(readiness: &Readiness, node: &str, verdict: CheckResult) -> Option<Problem> {
     let why = joined(&readiness.hosts.get(node)?.found.rejoin, verdict)?;
     let (kind, claim) = match verdict {
-        Verdict::Fails => (Kind::WouldNotRejoin, "would not rejoin"),
-        Verdict::Risk => (Kind::WouldNotRejoin, "may not rejoin"),
-        Verdict::Hint => (Kind::NotPrepared, "would not rejoin by itself"),
+        CheckResult::Fails => (Kind::WouldNotRejoin, "would not rejoin"),
+        CheckResult::Risk => (Kind::WouldNotRejoin, "may not rejoin"),
+        CheckResult::Hint => (Kind::NotPrepared, "would not rejoin by itself"),
         _ => return Some(Problem::note(Kind::Readiness, format!("not checked on {node}: {why}"))),
     };
     let text = format!("{node} {claim} after a reboot: {why}.");
@@ -141,15 +142,15 @@ pub fn of_rejoin(readiness: &Readiness, node: &str, verdict: Verdict) -> Option<
 }
 
 pub(super) fn hosts(Setup { view, .. }: &Setup<'_>, checker: Checker) -> Vec<Problem> {
-    let mut found = Vec::from_iter(resource_notes(view, Verdict::Risk));
+    let mut found = Vec::from_iter(resource_notes(view, CheckResult::Risk));
     for node in online(view) {
         found.extend(merged(
-            [Verdict::Fails, Verdict::Risk]
+            [CheckResult::Fails, CheckResult::Risk]
                 .into_iter()
                 .filter_map(|it| of_rejoin(&view.readiness, node, it)),
         ));
         found.extend(
-            of_rejoin(&view.readiness, node, Verdict::Unchecked)
+            of_rejoin(&view.readiness, node, CheckResult::Unchecked)
                 .filter(|_| checker == Checker::Doctor),
         );
         let outdated = view.readiness.hosts.get(node).map(|it| &it.found.outdated);
@@ -167,18 +168,19 @@ pub fn of_late_nodes(Readiness { late, .. }: &Readiness) -> Option<Problem> {
 }
 
 pub(super) fn hints(Setup { view, .. }: &Setup<'_>, _: Checker) -> Vec<Problem> {
-    let nodes = online(view).filter_map(|node| of_rejoin(&view.readiness, node, Verdict::Hint));
-    nodes.chain(resource_notes(view, Verdict::Hint)).collect()
+    let nodes = online(view).filter_map(|node| of_rejoin(&view.readiness, node, CheckResult::Hint));
+    nodes.chain(resource_notes(view, CheckResult::Hint)).collect()
 }
 
 pub(super) fn devices(Setup { view, .. }: &Setup<'_>, _: Checker) -> Vec<Problem> {
     let mut found: BTreeMap<&str, Vec<Problem>> = BTreeMap::new();
     for node in online(view).filter(|_| view.sched.options.fencing) {
         for (id, device) in view.readiness.fencing.get(node).into_iter().flat_map(|it| &it.found) {
-            let bad = device.targets.iter().filter(|it| it.1.verdict <= Verdict::Risk);
+            let bad = device.targets.iter().filter(|it| it.1.verdict <= CheckResult::Risk);
             let at = time_of_day(device.asked_at.saturating_mul(1000));
             for (note, targets) in by_value(bad.map(|(target, note)| (&**target, note))) {
-                let verb = if note.verdict == Verdict::Fails { "cannot" } else { "may fail to" };
+                let verb =
+                    if note.verdict == CheckResult::Fails { "cannot" } else { "may fail to" };
                 let text =
                     format!("{node} {verb} fence {} with {id}: {}.", names(&targets), note.text);
                 let problem = row(

@@ -14,8 +14,8 @@ use member::nodes::Node;
 use member::service::{Secrets, Task};
 use pacemaker::controld::core::Input;
 use pacemaker_client::cib::Op;
-use plans::Seen;
-use plans::jobs::turns::{self, Hindrance};
+use plans::ClusterSnapshot;
+use plans::jobs::turns::{self, TurnRefusal};
 use status::View;
 use xml::Element;
 
@@ -203,7 +203,7 @@ impl Work {
             HostStep::CheckTurn(node) => self.turn_for(cluster, &node, Absence::Restart)?,
             HostStep::TakeTurn(node, absence) => self.turn_for(cluster, &node, absence)?,
             HostStep::EndTurn => {
-                self.edit(cluster, |seen| Ok(turns::end_for_job(seen, &job.to_string())))?
+                self.edit(cluster, |snapshot| Ok(turns::end_for_job(snapshot, &job.to_string())))?
             }
             HostStep::AwaitOnline(node) => {
                 let is_member = cluster.engine(at)?.members().contains(&node.id);
@@ -221,8 +221,8 @@ impl Work {
                 Attempt::DONE
             }
             HostStep::Forget(node) => self.forget(cluster, &node.name)?,
-            HostStep::EditOptions(edit) => self.edit(cluster, |seen| {
-                let mut cib = seen.cib.clone();
+            HostStep::EditOptions(edit) => self.edit(cluster, |snapshot| {
+                let mut cib = snapshot.cib.clone();
                 edit.apply(&mut cib).map(|_| cib).map_err(|it| Attempt::Failed(it.into()))
             })?,
             HostStep::WriteHeader(it) => {
@@ -249,19 +249,19 @@ impl Work {
     fn edit(
         &mut self,
         cluster: &mut Cluster,
-        edit: impl FnOnce(&Seen) -> Result<Element, Attempt>,
+        edit: impl FnOnce(&ClusterSnapshot) -> Result<Element, Attempt>,
     ) -> Option<Attempt> {
         if let Stage::WritingCib = self.stage {
             let is_written = self.watch.reply(cluster)?;
             return Some(if is_written { Attempt::DONE } else { Attempt::Busy("conflict".into()) });
         }
         let may_wait = cluster.now().since(self.since) < IDLE_WAIT;
-        let seen = match self.watch.update(cluster) {
-            Some(seen) if seen.idle_for.is_none() && may_wait => return None,
-            Some(seen) if seen.can_decide() => seen,
+        let snapshot = match self.watch.update(cluster) {
+            Some(snapshot) if snapshot.idle_for.is_none() && may_wait => return None,
+            Some(snapshot) if snapshot.can_decide() => snapshot,
             _ => return Some(Attempt::NotYet("no DC or no quorum".into())),
         };
-        let cib = match edit(seen) {
+        let cib = match edit(snapshot) {
             Ok(cib) => cib,
             Err(result) => return Some(result),
         };
@@ -279,17 +279,17 @@ impl Work {
         let (job, name) = (self.task.record.id.to_string(), &node.name);
         let is_check = matches!(self.task.step, Step::Host(HostStep::CheckTurn(_)));
         let mut has_rival = false;
-        let result = self.edit(cluster, |seen| {
-            let taken = turns::take_for_job(seen, name, &job, absence);
-            has_rival = taken.is_err() && is_check && status::jobs::has_any(&seen.cib);
+        let result = self.edit(cluster, |snapshot| {
+            let taken = turns::take_for_job(snapshot, name, &job, absence);
+            has_rival = taken.is_err() && is_check && status::jobs::has_any(&snapshot.cib);
             match taken {
-                Ok(_) if absence == Absence::Restart && !turns::is_online(seen, name) => {
+                Ok(_) if absence == Absence::Restart && !turns::is_online(snapshot, name) => {
                     Err(Attempt::NotYet("Pacemaker is not online".into()))
                 }
                 Ok(_) if is_check => Err(Attempt::DONE),
                 Ok(cib) => Ok(cib),
-                Err(Hindrance::Busy(why)) => Err(Attempt::Busy(why)),
-                Err(Hindrance::Needed(why)) => Err(Attempt::NotYet(why)),
+                Err(TurnRefusal::Busy(why)) => Err(Attempt::Busy(why)),
+                Err(TurnRefusal::Needed(why)) => Err(Attempt::NotYet(why)),
             }
         });
         cluster.found.reach(Rare::TurnAwaited, has_rival);
@@ -298,11 +298,12 @@ impl Work {
 
     fn drain(&mut self, cluster: &mut Cluster, name: &str) -> Option<Attempt> {
         let (job, has_written) = (self.task.record.id.to_string(), self.watch.is_writing());
-        let result = self.edit(cluster, |seen| match turns::drain_for_job(seen, name, &job) {
-            Ok(cib) => cib.ok_or(Attempt::DONE),
-            Err(Hindrance::Busy(why)) => Err(Attempt::Busy(why)),
-            Err(Hindrance::Needed(why)) => Err(Attempt::NotYet(why)),
-        })?;
+        let result =
+            self.edit(cluster, |snapshot| match turns::drain_for_job(snapshot, name, &job) {
+                Ok(cib) => cib.ok_or(Attempt::DONE),
+                Err(TurnRefusal::Busy(why)) => Err(Attempt::Busy(why)),
+                Err(TurnRefusal::Needed(why)) => Err(Attempt::NotYet(why)),
+            })?;
         Some(if has_written { Attempt::Busy("resources move".into()) } else { result })
     }
 
@@ -315,9 +316,9 @@ impl Work {
             return (result != Attempt::DONE).then_some(result);
         };
         match self.watch.update(cluster) {
-            Some(seen) if seen.idle_for.is_none() && now.since(since) < IDLE_WAIT => None,
-            seen => {
-                Some(once(seen.is_some_and(|it| it.model.node(name).is_none()), "still listed"))
+            Some(snapshot) if snapshot.idle_for.is_none() && now.since(since) < IDLE_WAIT => None,
+            snapshot => {
+                Some(once(snapshot.is_some_and(|it| it.model.node(name).is_none()), "still listed"))
             }
         }
     }

@@ -19,14 +19,19 @@ use super::ages::Ages;
 use super::before;
 use crate::{NotRunning, Op, Prediction};
 
-pub struct Seen {
+/// The cluster at one moment, as one node finds it. It is the input of every decision of a job.
+pub struct ClusterSnapshot {
     pub cib: Element,
+    /// The nodes, resources and problems that follow from `cib`.
     pub model: Model,
+    /// `None` if the engine cannot be asked.
     pub voters: Option<Voters>,
+    /// The wall clock, for the times that a step stores.
     pub now: Time,
-    /// For how long the cluster has been idle.
+    /// For how long the cluster has been idle. `None` while it is not.
     pub idle_for: Option<Duration>,
     pub(crate) dc: DcState,
+    /// When this node first found each job in its current stage.
     pub(crate) ages: Ages,
 }
 
@@ -57,10 +62,10 @@ impl Count {
     }
 }
 
-impl Seen {
+impl ClusterSnapshot {
     /// Without [`observe`](Self::observe), the scheduler alone decides whether the cluster is idle.
-    pub fn new(cib: Element, voters: Option<Voters>, secrets: &Secrets) -> Seen {
-        Seen::at(&base::paths::host_name(), Time::now(), cib, voters, secrets)
+    pub fn new(cib: Element, voters: Option<Voters>, secrets: &Secrets) -> ClusterSnapshot {
+        ClusterSnapshot::at(&base::paths::host_name(), Time::now(), cib, voters, secrets)
     }
 
     /// Like [`new`](Self::new), for any node and time.
@@ -70,15 +75,22 @@ impl Seen {
         cib: Element,
         voters: Option<Voters>,
         secrets: &Secrets,
-    ) -> Seen {
+    ) -> ClusterSnapshot {
         let mut readings = Readings { as_of: now, ..Readings::of_cib(cib.clone(), node) };
         readings.observed.votes = voters.as_ref().map(|it| it.votes);
         let (model, _) = readings.evaluate(Some(&cib), secrets, |_| {});
         let ages = Ages::default();
-        let mut seen =
-            Seen { cib, model, voters, now, idle_for: None, dc: DcState::NotAsked, ages };
-        seen.observe(&mut Idle::default(), base::Time::ZERO, DcState::NotAsked);
-        seen
+        let mut snapshot = ClusterSnapshot {
+            cib,
+            model,
+            voters,
+            now,
+            idle_for: None,
+            dc: DcState::NotAsked,
+            ages,
+        };
+        snapshot.observe(&mut Idle::default(), base::Time::ZERO, DcState::NotAsked);
+        snapshot
     }
 
     /// Whether the partition has quorum, and a DC that expects no join to replace this CIB.
@@ -173,7 +185,7 @@ impl Seen {
         self.voters.as_ref()?.of(&self.voter_name(node)?)
     }
 
-    /// Why the cluster [cannot decide](Self::can_decide), to follow "Waiting for".
+    /// Why the cluster [cannot decide](Self::can_decide), as a phrase that completes "Waiting for".
     pub(crate) fn why_undecided(&self) -> String {
         let is_starting = |it: &Node| {
             let is_in_ring = self.votes_of(&it.name).is_some();
@@ -190,7 +202,7 @@ impl Seen {
         }
     }
 
-    /// What keeps the cluster from being idle, to follow "Waiting for".
+    /// What keeps the cluster from being idle, as a phrase that completes "Waiting for".
     pub fn activity(&self) -> String {
         if !self.can_decide() {
             return self.why_undecided();
@@ -212,7 +224,7 @@ impl Seen {
 }
 
 /// The ages of stages.
-impl Seen {
+impl ClusterSnapshot {
     /// Makes the jobs measure on the monotonic clock. Returns whether their stages have changed.
     pub fn observe_ages(&mut self, ages: &mut Ages, now: base::Time) -> bool {
         let has_changed = ages.observe(now, &self.cib, &self.model);
@@ -249,16 +261,16 @@ impl Seen {
 
 #[cfg(test)]
 mod tests {
-    use crate::fixture::{empty, seen};
+    use crate::fixture::{empty, snapshot};
 
     #[test]
     fn a_silent_dc_is_not_taken_for_a_starting_node() {
         let mut cib = empty();
-        assert_eq!(seen(&cib).why_undecided(), "the DC n1 to answer");
+        assert_eq!(snapshot(&cib).why_undecided(), "the DC n1 to answer");
         let state = cib.child_or_new("status").children_mut().last().unwrap();
         [("join", "down"), ("crmd", "offline"), ("expected", "down")]
             .into_iter()
             .for_each(|(name, value)| state.set(name, value));
-        assert!(seen(&cib).why_undecided().starts_with("Pacemaker to be online"));
+        assert!(snapshot(&cib).why_undecided().starts_with("Pacemaker to be online"));
     }
 }

@@ -8,17 +8,18 @@ use xml::Element;
 
 /// The host that decides on a step. The default is a host outside the cluster.
 #[derive(Clone, Debug, Default)]
-pub struct Here {
+pub struct DecidingHost {
+    /// Its name in the cluster.
     pub node: String,
-    /// Changes with each boot.
+    /// The kernel's boot id, which changes with each boot.
     pub boot: String,
     /// The process that holds the turn does not run on this host.
     pub is_command_gone: bool,
 }
 
-impl Here {
+impl DecidingHost {
     /// `node` is the name of this host in the cluster.
-    pub fn read(node: &str, cib: &Element) -> Here {
+    pub fn read(node: &str, cib: &Element) -> DecidingHost {
         let boot = boot_id();
         let is_command_gone = match Turn::of(cib) {
             Ok(Some(Turn { holder: Holder::Command { process, .. }, node: at, .. }))
@@ -28,7 +29,7 @@ impl Here {
             }
             _ => false,
         };
-        Here { node: node.to_owned(), boot, is_command_gone }
+        DecidingHost { node: node.to_owned(), boot, is_command_gone }
     }
 }
 
