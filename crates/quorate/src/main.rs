@@ -39,6 +39,7 @@ fn applets() -> Vec<Applet> {
         readiness::applets(),
         web::applets(),
         alerts::applets(),
+        worker::applets(),
         ais_daemon::applets(),
         ais_tools::applets(),
     ]

@@ -27,9 +27,14 @@ pub fn command(name: impl AsRef<OsStr>) -> Command {
 
 /// Names a process that [`command`] has started. `ps` and `pgrep` would call it `exe`.
 pub fn name_process(name: &str) {
-    if rustix::thread::name().is_ok_and(|it| it.as_bytes() == b"exe")
-        && let Ok(name) = CString::new(name)
-    {
+    if rustix::thread::name().is_ok_and(|it| it.as_bytes() == b"exe") {
+        rename_process(name);
+    }
+}
+
+/// Sets the name that `ps` and `pgrep` show. Call it in the main thread.
+pub fn rename_process(name: &str) {
+    if let Ok(name) = CString::new(name) {
         let _ = rustix::thread::set_name(&name);
     }
 }

@@ -8,7 +8,6 @@
 mod command;
 mod config;
 mod formats;
-mod jobs;
 mod mail;
 mod message;
 #[cfg(test)]
@@ -16,7 +15,6 @@ mod mocks;
 mod saved;
 mod sender;
 mod settings;
-mod trigger;
 mod undelivered;
 mod wake;
 mod webhook;
@@ -29,7 +27,6 @@ pub fn applets() -> Vec<Applet> {
         Applet { name: "alert", dir: "", run: command::run },
         Applet { name: config::WEBHOOK_PROGRAM, dir: "bin", run: wake::run },
         Applet { name: config::MAIL_PROGRAM, dir: "bin", run: wake::run },
-        Applet { name: status::jobs::PROGRAM, dir: "bin", run: jobs::run },
     ]
 }
 

@@ -11,6 +11,7 @@ use admin::source::CibLocation;
 use base::Time;
 use events::{At, Draft, EventData, Filter, Journal, JournalUpdate};
 use pacemaker_client::attrd::{Attrd, Update, Which};
+use programs::background::Trigger;
 use programs::wait;
 use status::View;
 use status::alerts::ledger::{Claim, Decision, Ledger};
@@ -21,7 +22,6 @@ use status::problems::{Kind, Problem};
 use crate::config::{Alert, Entry, Name};
 use crate::message::{Content, Message, OpenProblem};
 use crate::saved::Saved;
-use crate::trigger::Trigger;
 use crate::undelivered::{Retry, Undelivered};
 
 /// The client name for connections to the cluster's daemons.

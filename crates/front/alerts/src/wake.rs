@@ -2,44 +2,30 @@
 //! sender and exit at once, because the executor kills a program after its timeout and waits for it
 //! at shutdown.
 
-use std::os::unix::process::CommandExt;
-use std::process::Stdio;
-
 use base::{CrmExit, paths};
+use programs::background::{self, Trigger};
 
 use crate::config::Name;
 use crate::sender;
 use crate::settings::key;
-use crate::trigger::Trigger;
-
-/// The internal option with which the program starts itself as the background sender.
-pub const SEND: &str = "--send";
-
-/// Starts the background process. It exits at once if another one is running.
-pub fn start(program: &str, trigger: &Trigger) -> std::io::Result<()> {
-    trigger.set()?;
-    #[expect(clippy::disallowed_methods, reason = "the sender outlives this process")]
-    let mut sender = base::program::command(program);
-    sender.arg(SEND).process_group(0);
-    sender.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).spawn().map(drop)
-}
 
 pub fn run(args: &[String]) -> i32 {
     let program = args.first().map_or("", String::as_str);
     // The executor passes the alert's settings as environment variables.
     let name = std::env::var(key::NAME).ok().and_then(|name| Name::parse(&name).ok());
-    let is_sender = args.get(1..) == Some(&[SEND.to_owned()]);
+    let is_sender = args.get(1..) == Some(&[background::OPTION.to_owned()]);
     let Some(name) = name.filter(|_| is_sender || args.len() == 1) else {
         println!("The cluster runs this program for the alerts that `quorate alert add` creates.");
         let is_help = args.get(1).is_some_and(|arg| arg == "--help");
         return if is_help { CrmExit::Ok } else { CrmExit::Usage }.code();
     };
-    let result = Trigger::open(paths::CRM_RUN.path(), &name).and_then(|trigger| {
-        if is_sender {
-            return trigger.serve(|| sender::run(&name, &trigger));
-        }
-        start(program, &trigger)
-    });
+    let result =
+        Trigger::at(&paths::CRM_RUN.path().join(format!("alert-{name}"))).and_then(|trigger| {
+            if is_sender {
+                return trigger.serve(|| sender::run(&name, &trigger));
+            }
+            trigger.start(program)
+        });
     match result {
         Ok(()) => CrmExit::Ok.code(),
         Err(error) => {

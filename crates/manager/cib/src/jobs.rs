@@ -16,7 +16,15 @@ pub const PREFIX: &str = "quorate-job-";
 pub const SUPPORT_ATTRIBUTE: &str = "#job-records";
 /// Is `1` in the registration reply and in the `node_state` of a remote node that reads the records.
 pub const REMOTE_SUPPORT: &str = "job_records";
-/// The program that finishes jobs. It is installed next to the executable.
+/// The process that finishes jobs on each node.
+pub const WORKER: &str = "quorate-worker";
+/// The argument of the [`WORKER`] on a remote node.
+pub const WORKER_ON_REMOTE_NODE: &str = "--remote";
+/// pacemakerd sets this environment variable for the controller, to say that it runs the [`WORKER`].
+/// After an update without a restart, a pacemakerd of release 0.4.0 can start a later controller.
+pub const HAS_WORKER: &str = "QUORATE_HAS_WORKER";
+/// The alert program that finishes jobs on a node without the [`WORKER`]. It is installed next to
+/// the executable.
 pub const PROGRAM: &str = "quorate-alert-jobs";
 /// The name of the pair that describes a job without secrets.
 pub const SUMMARY: &str = "summary";

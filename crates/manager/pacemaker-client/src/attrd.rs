@@ -2,6 +2,7 @@
 //!
 //! Source: `spec/pacemaker-ipc.md` §5.
 
+use std::os::fd::BorrowedFd;
 use std::time::Duration;
 
 use xml::Element;
@@ -11,6 +12,10 @@ use crate::envelope;
 
 /// How long an update that waits for other nodes may take.
 const SYNC_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// In a query, asks for an event when the attribute changes. In the reply, confirms that. Only
+/// Quorate's attribute manager after release 0.4.0 supports it; others ignore it.
+pub const WATCH: &str = "quorate_watch";
 
 /// Which attributes an update is for.
 #[derive(Debug, Clone, Copy)]
@@ -178,6 +183,30 @@ impl Attrd {
             (node.get("attr_host").unwrap_or("").to_owned(), value)
         });
         Ok(Some(values.collect()))
+    }
+
+    /// Asks for one event when the attribute changes on any node. This replaces an earlier request.
+    /// Returns false if the attribute manager sends no events.
+    ///
+    /// # Errors
+    /// Same as [`update`](Self::update).
+    pub fn watch(&mut self, name: &str) -> Result<bool, ClientError> {
+        let op = self.op().with("attr_name", name).with("task", "query").with(WATCH, "1");
+        Ok(self.call(&op)?.has(WATCH))
+    }
+
+    /// Readable when an event is pending or the attribute manager has disconnected.
+    pub fn fd(&self) -> BorrowedFd<'_> {
+        self.client.fd()
+    }
+
+    /// Reads the pending events. They only say that a [watched](Self::watch) attribute has changed.
+    ///
+    /// # Errors
+    /// The attribute manager disconnected.
+    pub fn discard_events(&mut self) -> Result<(), ClientError> {
+        while self.client.try_event()?.is_some() {}
+        Ok(())
     }
 
     /// Clears failures, optionally only those of one resource, operation or node. `operation` is

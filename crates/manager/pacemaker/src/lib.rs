@@ -12,12 +12,12 @@ mod flight;
 pub mod journal;
 mod logging;
 pub mod pacemakerd;
-mod readiness;
 pub mod remoted;
 pub mod schedulerd;
 pub mod service;
 mod state_file;
 pub mod watchdog;
+mod worker;
 
 use base::Applet;
 

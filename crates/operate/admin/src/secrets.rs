@@ -18,9 +18,15 @@ pub struct Catalog {
     private: Mutex<BTreeMap<AgentName, Arc<[String]>>>,
 }
 
+static CATALOG: Catalog = Catalog { private: Mutex::new(BTreeMap::new()) };
+
+/// Makes [`of`] run the agents again. An update of an agent can mark another parameter as private.
+pub fn forget_agents() {
+    CATALOG.private.lock().unwrap_or_else(PoisonError::into_inner).clear();
+}
+
 /// The secrets of these versions of a configuration. Runs each of its agents once.
 pub fn of(versions: &[&Element]) -> Secrets {
-    static CATALOG: Catalog = Catalog { private: Mutex::new(BTreeMap::new()) };
     CATALOG.secrets(versions)
 }
 

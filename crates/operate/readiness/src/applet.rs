@@ -1,4 +1,4 @@
-//! The process that performs one round of checks, after the node's [tasks](plans::jobs::unit_tasks).
+//! The process that performs one round of checks. The node's worker starts it.
 
 use std::io;
 
@@ -6,7 +6,6 @@ use admin::readiness::{Scope, read_from, request};
 use base::CrmExit;
 use pacemaker_client::attrd::Attrd;
 use pacemaker_client::readiness::{PROGRAM, Part, Requests};
-use plans::jobs::unit_tasks::{self, UnitTasks};
 use serde_json::json;
 use status::clock;
 use status::readiness::{Host, Report};
@@ -24,11 +23,11 @@ pub(crate) fn main(args: &[String]) -> i32 {
         return CrmExit::Usage.code();
     };
     // Without the thread, the round ends after its last check.
-    let _ = std::thread::Builder::new().spawn(exit_with_daemon);
+    let _ = std::thread::Builder::new().spawn(exit_with_worker);
     if run(part, requests).is_some() {
         return CrmExit::Ok.code();
     }
-    // A full /dev/shm prevents new connections. The daemon publishes this over its own.
+    // A full /dev/shm prevents new connections. The worker publishes this over its own.
     let (at, answers, rejoin) = (clock::now(), requests.of(part), doctor::free_space());
     if !rejoin.is_empty() {
         let found =
@@ -38,7 +37,7 @@ pub(crate) fn main(args: &[String]) -> i32 {
     CrmExit::Disconnect.code()
 }
 
-fn exit_with_daemon() {
+fn exit_with_worker() {
     if io::copy(&mut io::stdin(), &mut io::sink()).is_ok() {
         agents::process::exit_with_children(CrmExit::Disconnect.code());
     }
@@ -59,15 +58,11 @@ fn run(part: Part, requests: Requests) -> Option<()> {
         round.mask(found.values_mut().flat_map(|it| it.targets.values_mut()));
         return round.publish(part, &Report { at, answers, found });
     }
-    // No other process of root follows the CIB on every node. The next round repeats a failed try.
-    if UnitTasks::due(&round.view.cib, &round.node).is_some() {
-        _ = unit_tasks::perform(&round.node);
-    }
     let mut found = host::check(&mut round, is_requested)?;
     found.surveys = survey::answers(&mut round);
     let has_new_files =
         before.hosts.remove(&round.node).is_some_and(|it| it.found.files != found.files);
-    // The daemon soon starts another round for failures that are new.
+    // The worker soon starts another round for failures that are new.
     let failures = found.failures_key();
     round.publish(part, &Report { at, answers, found })?;
     failures.inspect(|key| print!("{key}"));

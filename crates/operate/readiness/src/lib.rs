@@ -1,7 +1,7 @@
 //! Checks whether this node could run each resource, fence each peer, and join after a reboot.
 //! The checks change nothing.
 //!
-//! pacemakerd starts the [`applet`], which publishes a report. `status::readiness` derives the
+//! The node's worker starts the [`applet`], which publishes a report. `status::readiness` derives the
 //! answers from the reports of all nodes. `quorate import --check` calls the [`Checker`] directly.
 
 mod addresses;

@@ -16,7 +16,6 @@ use xml::Element;
 use crate::model::Time;
 
 pub use alerts::summarized;
-pub use cib::jobs::PROGRAM;
 pub use summaries::{JobSummary, summaries};
 
 /// With a job's name, the id of its element.

@@ -115,7 +115,7 @@ impl Host {
                     };
                     self.attrd_send_cib(env, Op::Delete, &erase);
                 }
-                Output::Alert(_) | Output::Respond(..) => {}
+                Output::Alert(_) | Output::Respond(..) | Output::Notify(..) => {}
                 Output::Log(_, text) => self.log(env, format!("attrd: {text}")),
             }
         }

@@ -1,6 +1,6 @@
 //! Runs the jobs that the CIB stores: the trial, the deletion, the move, the turn, and those of a service.
 //!
-//! A `terminal` begins a job and performs its steps. The finisher on each node performs those that
+//! A `terminal` begins a job and performs its steps. The worker on each node performs those that
 //! stay undone. The `rules` see each step.
 
 mod change;
@@ -19,9 +19,8 @@ mod tests;
 
 use std::collections::BTreeMap;
 
-use base::Time;
 use pacemaker::pacemakerd::core::Input;
-use plans::jobs::takeover;
+use plans::jobs::Step;
 use plans::jobs::turns::DecidingHost;
 use plans::jobs::unit_tasks::Action;
 use plans::service::group_of;
@@ -29,6 +28,7 @@ use rand::RngExt;
 use rand::rngs::StdRng;
 use status::jobs::turn::{Holder, Stage, Turn};
 use status::jobs::{Job, has_any};
+use worker::jobs::{Decider, Responsibility};
 use xml::Element;
 
 use self::change::Change;
@@ -49,17 +49,17 @@ const TIMEOUT_S: u32 = 90;
 /// Lower seeds have found faults, and more kinds of commands would change their runs.
 const FIRST_SEED_WITH_SERVICES: u64 = 60_000;
 
-/// Mirrors `takeover::serve`.
-struct Finisher {
+/// The jobs' part of `quorate-worker`. Each `systemctl` command succeeds at once.
+struct Worker {
     watch: Watch,
-    due_since: Option<Time>,
+    decider: Decider,
 }
 
 #[derive(Default)]
 pub(super) struct CibJobs {
     draws_services: bool,
     terminals: Vec<Terminal>,
-    finishers: BTreeMap<usize, Finisher>,
+    workers: BTreeMap<usize, Worker>,
     /// How often each node has been reset.
     resets: BTreeMap<usize, u32>,
     rebooting: Nodes,
@@ -124,35 +124,42 @@ impl CibJobs {
         cluster.log(format_args!("command {} ends", self.terminals.remove(index).pid));
     }
 
-    fn run_finisher(&mut self, cluster: &mut Cluster, at: usize) {
+    fn run_worker(&mut self, cluster: &mut Cluster, at: usize) {
         if !cluster.responds(at) {
-            self.finishers.remove(&at);
+            self.workers.remove(&at);
             return;
         }
         let (here, now) = (self.here(cluster, at), cluster.now());
-        let new = || Finisher { watch: Watch::new(cluster, at), due_since: None };
-        let Finisher { watch, due_since } = self.finishers.entry(at).or_insert_with(new);
+        let decider = Decider::new(Responsibility::StepsAndTasks);
+        let new = || Worker { watch: Watch::new(cluster, at), decider };
+        let Worker { watch, decider } = self.workers.entry(at).or_insert_with(new);
         if watch.reply(cluster) == Some(true) {
             self.steps += 1;
             cluster.found.reach(Rare::JobTakenOver, true);
         }
         cluster.machines[at].ages.clone_from(&watch.ages);
         if !cluster.hosts[at].document().is_some_and(has_any) {
-            self.finishers.remove(&at);
+            self.workers.remove(&at);
             return;
         }
         let Some(snapshot) = watch.update(cluster) else { return };
         self.rules.check_progress(cluster, at, snapshot);
-        if let Some((action, step)) = service::task(snapshot, &here.node) {
-            self.last_task = Some((action, cluster.runs(at, service::ADDED_UNIT)));
-            return watch.perform(cluster, step);
+        let mut work = decider.next(now, snapshot, &here);
+        if let Some(worker::jobs::Work::RunTask(task)) = work {
+            self.last_task = Some((task.action, cluster.runs(at, service::ADDED_UNIT)));
+            decider.handle_task_start(snapshot, task);
+            decider.handle_task_end(Ok(()));
+            work = decider.next(now, snapshot, &here);
         }
-        let step = takeover::due(snapshot, &here);
-        *due_since = step.as_ref().map(|_| due_since.unwrap_or(now));
-        let is_due = due_since.is_some_and(|it| now.since(it) >= takeover::delay(snapshot, &here));
-        if let Some(step) = step.filter(|_| is_due) {
-            self.rules.on_step(cluster, at, snapshot, &step);
-            watch.perform(cluster, step);
+        match work {
+            Some(worker::jobs::Work::Step(step)) => {
+                self.rules.on_step(cluster, at, snapshot, &step);
+                watch.perform(cluster, step);
+            }
+            Some(worker::jobs::Work::ReportTask(cib)) => {
+                watch.perform(cluster, Step::Change(Vec::new(), cib));
+            }
+            Some(worker::jobs::Work::RunTask(_)) | None => {}
         }
     }
 }
@@ -199,7 +206,7 @@ impl Driver for CibJobs {
         for (at, _) in cluster.events.iter().filter(|it| matches!(it.1, Event::Reset(_))) {
             *self.resets.entry(*at).or_default() += 1;
             self.terminals.retain(|it| it.watch.at != *at);
-            self.finishers.remove(at);
+            self.workers.remove(at);
         }
         let events = std::mem::take(&mut cluster.events);
         events.iter().for_each(|(at, event)| self.rules.on_event(cluster, *at, event));
@@ -217,7 +224,7 @@ impl Driver for CibJobs {
     fn on_round(&mut self, cluster: &mut Cluster, active: &[Planned]) {
         self.rules.check_round(cluster, active, self.is_reboot_omitted(cluster));
         (0..self.terminals.len()).rev().for_each(|index| self.run_terminal(cluster, index));
-        cluster.all().for_each(|at| self.run_finisher(cluster, at));
+        cluster.all().for_each(|at| self.run_worker(cluster, at));
     }
 
     fn finish(&mut self, cluster: &mut Cluster) -> Vec<String> {

@@ -94,7 +94,7 @@ pub(super) struct Machine {
     pub member: Option<Inbox>,
     pub sbd: Option<Sbd>,
     pub keys: Keys,
-    /// What the finisher of jobs has stored for the commands.
+    /// What the worker has stored for the commands.
     pub ages: Ages,
 }
 

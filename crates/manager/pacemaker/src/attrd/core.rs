@@ -14,6 +14,7 @@ use std::time::Duration;
 
 use base::{NodeId, Now, Time};
 use cib::FeatureSet;
+use pacemaker_client::attrd::WATCH;
 use pacemaker_client::frame::flags::CLIENT_RESPONSE;
 use regex_lite::Regex;
 use xml::Element;
@@ -21,6 +22,7 @@ use xml::Element;
 use super::update::Update;
 use super::values::{Attribute, FailureFilter, Kind, expand};
 use super::waiting::Waiting;
+use super::watchers::{Values, Watchers};
 use crate::alerts::{self, Alerts};
 use crate::cluster::election::{Age, Election, Outcome, Phase};
 use crate::cluster::peers::{Change, PeerCache, PeerChange, State};
@@ -61,6 +63,8 @@ pub enum Input<'a> {
     Restore(&'a Element),
     /// A client's request. The shell has set `attr_user`.
     Request(Caller, &'a Element),
+    /// This client has disconnected.
+    ClientGone(u64),
     /// A group message; `src` names its sender.
     Peer(&'a Element),
     /// The current peer cache. Must precede the group events that changed it.
@@ -102,6 +106,8 @@ pub enum Output {
         node: String,
     },
     Respond(Caller, Element),
+    /// Send this event to a client that has asked for it in a query.
+    Notify(u64, Element),
     /// Run an alert through the executor. No result is expected.
     Alert(alerts::Call),
     Log(base::log::Priority, String),
@@ -129,6 +135,7 @@ pub struct Attrd {
     waiting: Waiting,
     /// The requests in `waiting`, by call number.
     callers: BTreeMap<u32, Caller>,
+    watchers: Watchers,
     pub(super) peers: PeerCache,
     age: Age,
     /// By lowercase node name.
@@ -158,6 +165,7 @@ impl Attrd {
             protocols: BTreeMap::new(),
             waiting: Waiting::default(),
             callers: BTreeMap::new(),
+            watchers: Watchers::default(),
             peers: PeerCache::new(true),
             age: (0, 0),
             lost: BTreeMap::new(),
@@ -186,6 +194,7 @@ impl Attrd {
             Input::Started => self.announce_protocol(None),
             Input::Restore(attributes) => self.on_restore(attributes),
             Input::Request(caller, request) => self.on_request(now, caller, request),
+            Input::ClientGone(client) => self.watchers.remove(client),
             Input::Peer(message) => self.on_peer_message(now, message),
             Input::Peers(peers) => self.peers.clone_from(peers),
             Input::PeerChanged(change) => self.on_peer_changed(now, change),
@@ -204,6 +213,9 @@ impl Attrd {
     }
 
     pub fn poll_output(&mut self) -> Option<Output> {
+        if self.outputs.is_empty() {
+            self.notify_watchers();
+        }
         self.outputs.pop_front()
     }
 
@@ -303,7 +315,7 @@ impl Attrd {
                     }
                 }
             }
-            "query" => return self.outputs.push_back(Output::Respond(caller, self.query(request))),
+            "query" => return self.on_query(caller, request),
             "refresh" => {
                 self.write_all(true);
                 None
@@ -483,6 +495,24 @@ impl Attrd {
         self.send(None, request);
     }
 
+    fn on_query(&mut self, caller: Caller, request: &Element) {
+        let mut reply = self.query(request);
+        if let Some(name) = request.get("attr_name").filter(|_| request.has(WATCH)) {
+            self.notify_watchers();
+            self.watchers.add(caller.client, name, values_of(&self.attributes, name));
+            reply.set(WATCH, "1");
+        }
+        self.outputs.push_back(Output::Respond(caller, reply));
+    }
+
+    fn notify_watchers(&mut self) {
+        let outdated = self.watchers.take_outdated(|name| values_of(&self.attributes, name));
+        self.outputs.extend(outdated.into_iter().map(|(client, name)| {
+            let event = Element::new("attrd_changed").with("t", "attrd").with("attr_name", name);
+            Output::Notify(client, event)
+        }));
+    }
+
     fn query(&self, request: &Element) -> Element {
         let mut reply = Element::new("build_query_reply")
             .with("t", "attrd")
@@ -511,6 +541,11 @@ impl Attrd {
         }
         reply
     }
+}
+
+fn values_of(attributes: &BTreeMap<String, Attribute>, name: &str) -> Values {
+    let values = attributes.get(name).into_iter().flat_map(|it| it.values.values());
+    values.map(|value| (value.host.clone(), value.current.clone())).collect()
 }
 
 /// What a client waits for.

@@ -10,4 +10,5 @@ mod tests;
 pub mod update;
 pub mod values;
 mod waiting;
+mod watchers;
 pub mod write;

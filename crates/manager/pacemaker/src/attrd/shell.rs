@@ -267,6 +267,7 @@ impl Shell {
                     self.wire.flush(&mut self.group);
                     self.service.respond(caller.client, caller.id, caller.flags, &xml);
                 }
+                Output::Notify(client, xml) => self.service.event(client, &xml),
                 Output::Alert(call) => self.run_alert(&call),
                 Output::Log(priority, text) => base::log!(priority, "{text}"),
             }
@@ -464,7 +465,8 @@ impl Shell {
     fn on_ipc(&mut self) {
         while let Some(event) = self.service.next() {
             match event {
-                Event::Connected(_) | Event::Disconnected(_) => {}
+                Event::Connected(_) => {}
+                Event::Disconnected(client) => self.handle_input(Input::ClientGone(client)),
                 Event::Request(client, request) => self.on_request(client, &request),
             }
         }

@@ -27,6 +27,8 @@ struct Cluster {
     writes: Vec<(usize, u64, Element)>,
     alerts: Vec<(usize, crate::alerts::Call)>,
     responses: Vec<Element>,
+    /// The indexes of the nodes that have sent an event to a client.
+    notified: Vec<usize>,
     erased: Vec<(usize, String)>,
     now: Time,
     n_delivered: usize,
@@ -64,6 +66,7 @@ impl Cluster {
             writes: Vec::new(),
             alerts: Vec::new(),
             responses: Vec::new(),
+            notified: Vec::new(),
             erased: Vec::new(),
             now: Time::from_millis(10_000),
             n_delivered: 0,
@@ -84,6 +87,7 @@ impl Cluster {
                 }
                 Output::Alert(call) => self.alerts.push((at, call)),
                 Output::Respond(_, xml) => self.responses.push(xml),
+                Output::Notify(..) => self.notified.push(at),
                 Output::Erase { node } => self.erased.push((at, node)),
                 Output::Log(..) => {}
             }
@@ -620,4 +624,28 @@ fn any_user_may_ask_for_new_reports_but_cannot_exhaust_the_counter() {
         let request = format!("attr_name='#readiness-requests' attr_value='0,{count},0'");
         assert_eq!(write_as(&mut cluster, "reader", &request), status, "{count}");
     }
+}
+
+#[test]
+fn a_watching_client_gets_one_event_for_each_query() {
+    let mut cluster = Cluster::new(2);
+    let watch = |cluster: &mut Cluster| {
+        let reply = cluster.ask(1, "<op task='query' attr_name='a' quorate_watch='1'/>").unwrap();
+        assert!(reply.has(pacemaker_client::attrd::WATCH));
+    };
+    let events_after = |cluster: &mut Cluster, name: &str, value: &str| {
+        let fields = format!("attr_name='{name}' attr_value='{value}' attr_is_private='1'");
+        cluster.ask(0, &format!("<op task='update' {fields}/>"));
+        std::mem::take(&mut cluster.notified)
+    };
+    cluster.ask(1, "<op task='query' attr_name='a'/>");
+    assert!(events_after(&mut cluster, "a", "1").is_empty());
+    watch(&mut cluster);
+    assert!(events_after(&mut cluster, "b", "2").is_empty());
+    assert!(events_after(&mut cluster, "a", "1").is_empty());
+    assert_eq!(events_after(&mut cluster, "a", "2"), [1]);
+    assert!(events_after(&mut cluster, "a", "3").is_empty());
+    watch(&mut cluster);
+    cluster.nodes[1].input(cluster.now, Input::ClientGone(Caller::default().client));
+    assert!(events_after(&mut cluster, "a", "4").is_empty());
 }

@@ -307,7 +307,7 @@ fn run(mut env: Env, logger: qb::log::Logger) -> Result<Option<CrmExit>, Failure
         exit: None,
         last_good_epoch: unix_seconds(),
     };
-    crate::readiness::start(false, shell.env.clone());
+    crate::worker::start(&[], shell.env.clone());
     shell.connect_cfg();
     let adopted = shell.adopt();
     shell.input(Input::Begin { adopted, wait_for_sbd });

@@ -31,6 +31,9 @@ pub fn start(
     // If the daemon's symlink is not installed, run this executable, which contains every daemon.
     let mut command = if path.exists() { Command::new(path) } else { base::program::command(path) };
     command.env_clear().envs(env).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
+    if daemon == Daemon::Controld {
+        command.env(cib::jobs::HAS_WORKER, "1");
+    }
     if !daemon.is_root() {
         let (uid, gid) = user.ok_or_else(|| {
             io::Error::other("this host has no user hacluster. Run `quorate install`")

@@ -141,7 +141,7 @@ fn run(options: Options) -> io::Result<()> {
     );
     // The resources in a bundle's container are not checked.
     if std::env::var_os("PCMK_remote_pid1").is_none() {
-        crate::readiness::start(true, BTreeMap::new());
+        crate::worker::start(&[cib::jobs::WORKER_ON_REMOTE_NODE], BTreeMap::new());
     }
     let mut events = Vec::new();
     while !shell.exit {

@@ -3,8 +3,11 @@
 //! A stored time comes from the clock of the node that wrote it, which may be wrong. So it only
 //! identifies the stage, and each node measures on its monotonic clock from when it first saw that.
 
+use std::fs::{self, File, Permissions};
 use std::hash::{DefaultHasher, Hash, Hasher};
-use std::path::PathBuf;
+use std::io::{self, Write};
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
@@ -82,17 +85,29 @@ impl Ages {
         Some(Duration::from_millis(self.now_ms.saturating_sub(last)))
     }
 
-    /// What this node's [`serve`](crate::jobs::takeover::serve) has seen. Without it, a command would
-    /// take a stage that is stuck for one that has just begun.
+    /// What this node's worker has seen. Without it, a command would take
+    /// a stage that is stuck for one that has just begun.
     pub(crate) fn load() -> Ages {
-        let stored = std::fs::read(path()).ok().and_then(|it| serde_json::from_slice(&it).ok());
+        let stored = fs::read(path()).ok().and_then(|it| serde_json::from_slice(&it).ok());
         Ages { sightings: stored.unwrap_or_default(), now_ms: 0 }
     }
 
     pub(crate) fn store(&self) {
         // Without the file, a command measures from its own start.
-        let _ = serde_json::to_vec(&self.sightings).map(|it| std::fs::write(path(), it));
+        let _ = serde_json::to_vec(&self.sightings).map(|bytes| replace(&path(), &bytes));
     }
+}
+
+/// The folder belongs to `hacluster`, so root must not write through a link in it. The folder's mode
+/// limits the readers to the group `haclient`.
+fn replace(path: &Path, bytes: &[u8]) -> io::Result<()> {
+    let new = path.with_extension("new");
+    // It exists only if a writer was killed.
+    let _ = fs::remove_file(&new);
+    let mut file = File::create_new(&new)?;
+    file.set_permissions(Permissions::from_mode(0o644))?;
+    file.write_all(bytes)?;
+    fs::rename(new, path)
 }
 
 /// A boot clears its folder, and restarts the monotonic clock.
@@ -119,6 +134,18 @@ mod tests {
             matches!(job.next(&snapshot), crate::jobs::Step::Wait(_))
         });
         assert_eq!(waits, [true, true, false]);
+    }
+
+    #[test]
+    fn a_link_in_place_of_the_file_is_not_followed() {
+        let folder = tempfile::tempdir().unwrap();
+        let [target, path] = ["target", "stages"].map(|name| folder.path().join(name));
+        fs::write(&target, "kept").unwrap();
+        for link in [path.clone(), path.with_extension("new")] {
+            std::os::unix::fs::symlink(&target, link).unwrap();
+        }
+        replace(&path, b"[]").unwrap();
+        assert_eq!([target, path].map(|it| fs::read_to_string(it).unwrap()), ["kept", "[]"]);
     }
 
     #[test]

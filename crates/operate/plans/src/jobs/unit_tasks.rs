@@ -1,10 +1,9 @@
 //! The job that runs `systemctl` on the nodes: after the trial of a new service, or for a reload.
 //!
-//! Each node performs its own tasks as root, and records their results in the job.
+//! The worker of each node performs that node's tasks as root, and records their results in the job.
 
 use std::time::Duration;
 
-use admin::source::CibLocation;
 use agents::systemd::unit_name;
 use programs::Program;
 use serde::{Deserialize, Serialize};
@@ -31,11 +30,13 @@ pub enum Action {
     Reload,
 }
 
+/// One `systemctl` command on one node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Task {
     pub node: String,
     pub unit: String,
     pub action: Action,
+    /// `None` until the node has reported it.
     pub result: Option<std::result::Result<(), String>>,
 }
 
@@ -44,7 +45,8 @@ impl Task {
         Task { node: node.into(), unit: unit.into(), action, result: None }
     }
 
-    fn is_like(&self, other: &Task) -> bool {
+    /// Whether the two differ at most in their results.
+    pub fn is_like(&self, other: &Task) -> bool {
         (&self.node, &self.unit, self.action) == (&other.node, &other.unit, other.action)
     }
 
@@ -84,7 +86,8 @@ impl Task {
         }
     }
 
-    fn run(&self, cib: &Element) -> std::result::Result<(), String> {
+    /// Runs `systemctl`, and waits for it. The error is a clause.
+    pub fn run(&self, cib: &Element) -> std::result::Result<(), String> {
         let program = Program::new("systemctl").args([self.verb(), "--", &unit_name(&self.unit)]);
         let short = |text: String| text.trim_end_matches(['.', '\n']).chars().take(300).collect();
         if self.action == Action::Disable {
@@ -97,6 +100,7 @@ impl Task {
     }
 }
 
+/// The record of the job.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct UnitTasks {
     tasks: Vec<Task>,
@@ -132,6 +136,11 @@ impl UnitTasks {
             UnitTasks { tasks: all, deadline: None }.store_as(cib, owner, now);
         }
         Ok(())
+    }
+
+    /// Each [`add`](Self::add) leads to a new deadline, so it also identifies the request.
+    pub fn deadline(&self) -> Option<Time> {
+        self.deadline
     }
 
     fn open(&self) -> impl Iterator<Item = &Task> {
@@ -175,19 +184,6 @@ impl UnitTasks {
     }
 }
 
-/// Performs the tasks of this node.
-pub fn perform(node: &str) -> Result<()> {
-    let mut watch = Watch::open(&CibLocation::local())?;
-    // A node that has just booted may have an outdated job.
-    while let Some(mut task) =
-        UnitTasks::due(&watch.snapshot.cib, node).filter(|_| watch.snapshot.can_decide())
-    {
-        task.result = Some(task.run(&watch.snapshot.cib));
-        while !watch.write(&UnitTasks::report(&watch.snapshot.cib, &task))? {}
-    }
-    Ok(())
-}
-
 /// Carries out the job. Returns those of `tasks` that were needed, with their results.
 pub fn follow(
     watch: &mut Watch,
@@ -200,6 +196,7 @@ pub fn follow(
             task.result =
                 job.tasks.iter().find(|it| it.is_like(task)).and_then(|it| it.result.clone());
         }
+        // A node of release 0.4.0 performs its tasks only when it checks its readiness.
         if job.deadline.is_some() && !std::mem::replace(&mut has_asked, true) {
             admin::readiness::hurry(&watch.snapshot.cib);
         }

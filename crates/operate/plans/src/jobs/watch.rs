@@ -17,7 +17,7 @@ use crate::error::{Error, ErrorKind, Result};
 use crate::{Local, effects};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
-/// Rules and failure timeouts change the state without a change of the CIB.
+/// Votes, rules and failure timeouts change the state without a change of the CIB.
 const REREAD_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Call it before reading the CIB on which a new job is planned.
@@ -88,7 +88,7 @@ impl Watch {
     }
 
     /// From now on, the other processes of this node learn when this one first saw each stage.
-    pub(crate) fn share_ages(&mut self) {
+    pub fn share_ages(&mut self) {
         self.shares_ages = true;
         self.ages.store();
     }
@@ -98,15 +98,24 @@ impl Watch {
         let is_due = || self.polled_at.elapsed() >= POLL_INTERVAL;
         programs::wait::until_true(POLL_INTERVAL, POLL_INTERVAL, is_due);
         self.polled_at = Instant::now();
-        let query = Call { op: "cib_query", options: call::NO_CHILDREN, ..Call::default() };
-        let root = self.source.call(&query).map_err(Error::unreachable)?.output;
-        let is_same =
-            root.is_some_and(|it| CibVersion::of(&it) == CibVersion::of(&self.snapshot.cib));
-        if !is_same || self.read_at.elapsed() > REREAD_INTERVAL {
+        let is_current = self.is_current()?;
+        self.update_now(!is_current)
+    }
+
+    /// Updates `snapshot` at once, for a caller that is notified of the changes of the CIB.
+    pub fn update_now(&mut self, has_cib_changed: bool) -> Result<()> {
+        if has_cib_changed || self.read_at.elapsed() > REREAD_INTERVAL {
             self.reread()?;
         }
-        self.observe(!is_same);
+        self.observe(has_cib_changed);
         Ok(())
+    }
+
+    /// Whether the CIB still has the version of `snapshot`.
+    pub fn is_current(&mut self) -> Result<bool> {
+        let query = Call { op: "cib_query", options: call::NO_CHILDREN, ..Call::default() };
+        let root = self.source.call(&query).map_err(Error::unreachable)?.output;
+        Ok(root.is_some_and(|it| CibVersion::of(&it) == CibVersion::of(&self.snapshot.cib)))
     }
 
     /// A drain may last for days, so an idle DC is asked again only after a change.

@@ -11,7 +11,7 @@ use lab::Lab;
 
 /// Each daemon's process name (the kernel truncates it to 15 characters), and its name in the
 /// tables. The engine must come first.
-pub(super) const KINDS: [(&str, &str); 9] = [
+pub(super) const KINDS: [(&str, &str); 10] = [
     ("corosync", "corosync"),
     ("pacemakerd", "pacemakerd"),
     ("pacemaker-based", "based"),
@@ -21,6 +21,7 @@ pub(super) const KINDS: [(&str, &str); 9] = [
     ("pacemaker-sched", "schedulerd"),
     ("pacemaker-contr", "controld"),
     ("pacemaker-remot", "remoted"),
+    ("quorate-worker", "worker"),
 ];
 
 /// All daemons by process id.

@@ -54,13 +54,6 @@ pub(super) fn remove(snapshot: &ClusterSnapshot, owner: &str) -> Option<Element>
     Some(cib)
 }
 
-/// Mirrors `unit_tasks::perform`.
-pub(super) fn task(snapshot: &ClusterSnapshot, node: &str) -> Option<(Action, Step)> {
-    let task = UnitTasks::due(&snapshot.cib, node).filter(|_| snapshot.can_decide())?;
-    let task = Task { result: Some(Ok(())), ..task };
-    Some((task.action, Step::Change(Vec::new(), UnitTasks::report(&snapshot.cib, &task))))
-}
-
 pub(super) fn begin_test(snapshot: &ClusterSnapshot, owner: &str) -> Option<Element> {
     FailoverTest::begin(snapshot, &Route::of(snapshot, SERVICE).ok()?, owner, TIMEOUT_S).ok()
 }

@@ -1,16 +1,18 @@
-//! The alert program `quorate-alert-jobs`. It starts the background process that finishes the
-//! cluster's [jobs](plans::jobs).
+//! The alert program `quorate-alert-jobs`, which finishes jobs on a node without the worker.
+//!
+//! That is a node whose package was updated, but whose pacemakerd is still of release 0.4.0 or
+//! earlier. Its controller runs this program while the CIB has a job.
 
 use std::time::Duration;
 
 use base::{CrmExit, paths};
+use programs::background::{self, Trigger};
 
-use crate::trigger::Trigger;
-use crate::wake;
+use crate::jobs::{JobRunner, Responsibility};
 
-pub fn run(args: &[String]) -> i32 {
+pub(crate) fn main(args: &[String]) -> i32 {
     let program = args.first().map_or("", String::as_str);
-    let is_background = args.get(1..) == Some(&[wake::SEND.to_owned()]);
+    let is_background = args.get(1..) == Some(&[background::OPTION.to_owned()]);
     // The executor sets this variable.
     if !is_background && (args.len() > 1 || std::env::var_os("CRM_alert_version").is_none()) {
         println!("The cluster runs this program to finish planned work, such as `quorate apply`.");
@@ -19,13 +21,14 @@ pub fn run(args: &[String]) -> i32 {
     }
     let result = Trigger::at(&paths::CRM_RUN.path().join("jobs")).and_then(|trigger| {
         if !is_background {
-            return wake::start(program, &trigger);
+            return trigger.start(program);
         }
         trigger.serve(|| {
             trigger.clear();
+            let mut runner = JobRunner::new(Responsibility::Steps, || {});
             // A controller that starts runs this program again.
             programs::wait::until_true(Duration::MAX, Duration::from_secs(5), || {
-                plans::jobs::takeover::serve().is_ok() || !paths::EVENTS_SOCKET.path().exists()
+                runner.finish_by_polling().is_ok() || !paths::EVENTS_SOCKET.path().exists()
             });
         })
     });

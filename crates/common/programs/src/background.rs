@@ -1,32 +1,40 @@
-//! Lets an alert program signal the background sender that a cluster event has occurred. A flag
-//! file is the signal, and a lock file ensures that only one sender runs.
+//! Lets a program that must exit at once, such as an alert, leave its work to a background process.
+//! A flag file signals that there is work, and a lock file ensures that only one process does it.
 
 use std::fs::{File, TryLockError};
 use std::io;
+use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
+use std::process::Stdio;
 
-use crate::config::Name;
+/// The internal option with which a program starts itself as the background process.
+pub const OPTION: &str = "--send";
 
-/// The flag and the lock of one alert on this node.
+/// The flag and the lock of one background process.
 pub struct Trigger {
-    /// Locked while a sender runs.
+    /// Locked while the process runs.
     lock: File,
-    /// Exists from an event until the sender reads the problems.
+    /// Exists from an event until the process begins to handle it.
     flag: PathBuf,
 }
 
 impl Trigger {
-    pub fn open(folder: &Path, name: &Name) -> io::Result<Trigger> {
-        Trigger::at(&folder.join(format!("alert-{name}")))
-    }
-
     /// The names of the two files begin with `stem`.
     pub fn at(stem: &Path) -> io::Result<Trigger> {
         let file = |ending: &str| PathBuf::from(format!("{}.{ending}", stem.display()));
         Ok(Trigger { lock: File::create(file("lock"))?, flag: file("event") })
     }
 
-    pub fn set(&self) -> io::Result<()> {
+    /// Sets the trigger, and starts the applet `program` with [`OPTION`]. That process calls
+    /// [`serve`](Self::serve), and so exits at once if another one is running.
+    pub fn start(&self, program: &str) -> io::Result<()> {
+        self.set()?;
+        let mut process = base::program::command(program);
+        process.arg(OPTION).process_group(0);
+        process.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).spawn().map(drop)
+    }
+
+    fn set(&self) -> io::Result<()> {
         File::create(&self.flag).map(drop)
     }
 
@@ -61,7 +69,7 @@ mod tests {
     fn one_sender_runs_and_misses_no_event() {
         let temporary = tempfile::tempdir().unwrap();
         let folder = temporary.path().to_owned();
-        let open = || Trigger::open(&folder, &Name::parse("chat").unwrap()).unwrap();
+        let open = || Trigger::at(&folder.join("alert-chat")).unwrap();
         let (first, mut rounds) = (open(), 0);
         first.set().unwrap();
         let work = || {

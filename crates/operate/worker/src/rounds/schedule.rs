@@ -7,15 +7,18 @@ use cib::CibVersion;
 use pacemaker_client::readiness::Part;
 
 const INTERVAL: Duration = Duration::from_secs(240);
-/// Long rounds are less frequent, so that they get one part in so many of a processor.
+/// The pause after a round is at least this multiple of its duration, up to [`INTERVAL_MAX`].
 const SHARE: u32 = 200;
 /// Well below the age at which a report counts as unknown.
 const INTERVAL_MAX: Duration = Duration::from_secs(480);
 /// After a change, a round waits for the CIB to be quiet, but no longer than this.
 const WAIT_MAX: Duration = Duration::from_secs(30);
+/// Rounds that fail at once must not follow each other without a pause.
+const PAUSE_MIN: Duration = Duration::from_millis(500);
 /// The shortest time until a round confirms a new failure.
 const RECHECK_MIN: Duration = Duration::from_secs(2);
-const ROUND_MAX: Duration = Duration::from_secs(600);
+/// The time limit of one round.
+pub(super) const ROUND_MAX: Duration = Duration::from_secs(600);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Change {
@@ -25,13 +28,17 @@ enum Change {
 
 #[derive(Debug)]
 pub(super) struct Schedule {
+    /// For how long the CIB must not have changed before a round begins.
     quiet_time: Duration,
     version: Option<CibVersion>,
+    /// When `version` was first seen.
     updated: Time,
     /// What has changed since the last round began, and since when.
     change: Option<(Change, Time)>,
+    /// The counter that commands raise to get a new round.
     request: u64,
     is_requested: bool,
+    /// The beginning and the duration of the last round.
     began: Time,
     took: Duration,
     /// Identifies the failures in the last report, and says since when they exist.
@@ -73,8 +80,25 @@ impl Schedule {
         self.version = None;
     }
 
+    /// Makes the next round due at once.
+    pub fn request(&mut self) {
+        self.is_requested = true;
+    }
+
     /// Whether to begin a round now. Call it while none runs.
     pub fn begin(&mut self, now: Time) -> bool {
+        let is_due = self.due_at() <= now;
+        if is_due {
+            (self.began, self.change, self.is_requested) = (now, None, false);
+        }
+        is_due
+    }
+
+    /// When the next round begins, unless something changes before.
+    pub fn due_at(&self) -> Time {
+        if self.is_requested {
+            return self.began;
+        }
         let pause = match self.change {
             None => (self.took * SHARE).clamp(INTERVAL, INTERVAL_MAX),
             Some((Change::Configuration, _)) => INTERVAL.min(self.took * 5),
@@ -85,15 +109,9 @@ impl Schedule {
         let recheck = self.failures.as_ref().map_or(pause, |(_, since)| {
             self.began.since(*since).max(RECHECK_MIN).max(self.took * 5)
         });
-        let pause = pause.min(recheck);
-        let is_busy = self.change.is_some_and(|(_, since)| {
-            now.since(self.updated) < self.quiet_time && now.since(since) < WAIT_MAX
-        });
-        let is_due = self.is_requested || !is_busy && now.since(self.began) >= pause;
-        if is_due {
-            (self.began, self.change, self.is_requested) = (now, None, false);
-        }
-        is_due
+        let quiet_at =
+            self.change.map(|(_, since)| (self.updated + self.quiet_time).min(since + WAIT_MAX));
+        (self.began + pause.min(recheck).max(PAUSE_MIN)).max(quiet_at.unwrap_or(Time::ZERO))
     }
 
     pub fn handle_end(&mut self, now: Time, has_failed: bool) {
@@ -108,10 +126,6 @@ impl Schedule {
         if self.failures.as_ref().is_none_or(|(known, _)| known != failures) {
             self.failures = (!failures.is_empty()).then(|| (failures.to_owned(), self.began));
         }
-    }
-
-    pub fn is_overdue(&self, now: Time) -> bool {
-        now.since(self.began) > ROUND_MAX
     }
 }
 
