@@ -5,10 +5,11 @@ use std::net::{IpAddr, Ipv4Addr};
 
 use base::Time;
 use libfuzzer_sys::fuzz_target;
-use setup::code::{JoinCode, Secret};
+use pairing::code::{JoinCode, Secret};
 use setup::join_server::{Input, JoinServer, Output, Plan, Rejection};
 use setup::layout::{self, LocalNode, Transport};
-use setup::message::{Address, Files, JoinRequest, REQUEST_MAX, Request, Role, receive};
+use setup::message::{Address, Files, JoinRequest, Request, Role};
+use pairing::frame::{REQUEST_MAX, receive};
 
 const HERE: IpAddr = IpAddr::V4(Ipv4Addr::new(10, 0, 0, 1));
 const MASK: IpAddr = IpAddr::V4(Ipv4Addr::new(255, 255, 255, 0));

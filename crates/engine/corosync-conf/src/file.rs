@@ -6,6 +6,8 @@ use std::os::unix::fs::{MetadataExt, fchown};
 use std::path::{Path, PathBuf};
 
 use crate::scratch::temp_file;
+use crate::text::Conf;
+use base::NodeId;
 use base::os_error::with_remedy;
 
 pub use base::paths::COROSYNC_CONF as PATH;
@@ -18,6 +20,22 @@ pub fn read() -> Result<Vec<u8>, String> {
         ),
         _ => format!("cannot read {PATH}: {}", with_remedy(&error)),
     })
+}
+
+/// The id and the name of each node in the file's text, ordered by id. A node without a name has its
+/// first address instead.
+pub fn nodes(text: &[u8]) -> Result<Vec<(NodeId, String)>, String> {
+    let conf = Conf::parse(text).map_err(|error| format!("{PATH}: {error}"))?;
+    let mut nodes = Vec::new();
+    for node in conf.nodes() {
+        let id = node.id.as_deref().and_then(|id| id.parse().ok()).map(NodeId);
+        let first = node.addresses.first().map(|(_, address)| address.clone());
+        let name = node.name.or(first).unwrap_or_default();
+        let id = id.ok_or_else(|| format!("{PATH}: node {name} has no `nodeid`; add one"))?;
+        nodes.push((id, name));
+    }
+    nodes.sort_by_key(|(id, _)| *id);
+    Ok(nodes)
 }
 
 /// Writes `text` to a temporary file in the same directory. If `check` accepts that file, it

@@ -2,8 +2,8 @@
 //!
 //! A command asks a [`Question`] through [`Cluster`], or submits a [`job`] with [`run_until`] and
 //! then only watches. [`service`] is the state machine on each node, and [`daemon`] performs its I/O,
-//! with a [`Host`] for what needs systemd, sbd or Pacemaker. [`voter`] decides for the witness's
-//! client. `earlier` has the protocol of releases up to 0.3.0.
+//! with a [`Host`] for what needs systemd, sbd or Pacemaker. `earlier`
+//! has the protocol of releases up to 0.3.0.
 
 mod cluster;
 pub mod daemon;
@@ -24,7 +24,6 @@ pub mod sbd;
 pub mod service;
 pub mod stop;
 mod stop_warnings;
-pub mod voter;
 mod watch;
 
 pub use cluster::Cluster;

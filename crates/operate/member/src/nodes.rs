@@ -2,7 +2,6 @@
 
 use base::NodeId;
 use corosync_conf::file;
-use corosync_conf::text::Conf;
 use serde::{Deserialize, Serialize};
 
 use crate::error::Error;
@@ -27,18 +26,7 @@ pub struct Peer {
 
 /// The node list, ordered by id.
 pub fn from_conf(conf: &[u8]) -> Result<Vec<Node>, Error> {
-    let conf = Conf::parse(conf).map_err(|error| format!("{}: {error}", file::PATH))?;
-    let mut nodes = Vec::new();
-    for node in conf.nodes() {
-        let id = node.id.as_deref().and_then(|id| id.parse().ok()).map(NodeId);
-        let first = node.addresses.first().map(|(_, address)| address.clone());
-        let name = node.name.or(first).unwrap_or_default();
-        let id =
-            id.ok_or_else(|| format!("{}: node {name} has no `nodeid`; add one", file::PATH))?;
-        nodes.push(Node { id, name });
-    }
-    nodes.sort_by_key(|it| it.id);
-    Ok(nodes)
+    Ok(file::nodes(conf)?.into_iter().map(|(id, name)| Node { id, name }).collect())
 }
 
 /// The names for a message, or `None` without any node.

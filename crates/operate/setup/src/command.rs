@@ -8,7 +8,6 @@ use doctor::token;
 use member::Error;
 use member::nodes::names;
 
-use crate::code::{self, JoinCode};
 use crate::host::ThisHost;
 use crate::join::{JoinOptions, Joined};
 use crate::message::{Forecast, Report, Role};
@@ -21,6 +20,7 @@ use crate::witness::{self, Change};
 use crate::{
     create, fence, imported, join, join_listener, machine, remote, remove, rename, sbd, units,
 };
+use pairing::code::{self, JoinCode};
 
 pub(crate) fn command() -> Command {
     let link = || {

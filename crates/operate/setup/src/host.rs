@@ -1,6 +1,5 @@
 //! This host, as the node service sees it: systemd, sbd, Pacemaker and the witness's client.
 
-use std::sync::{LazyLock, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use admin::source::CibLocation;
@@ -12,11 +11,11 @@ use member::{Answer, Error, Host, Question};
 use plans::jobs::Watch;
 use plans::jobs::turns::{self, TurnRefusal};
 use programs::Program;
+use witness_daemons::client::voter;
 
 use crate::machine::{self, TOOL};
 use crate::message::Files;
 use crate::sbd::{local, restart};
-use crate::witness::voter::Voter;
 use crate::{fence, units};
 
 /// How long one attempt waits for the cluster to become idle.
@@ -25,12 +24,6 @@ const IDLE_WAIT_S: u32 = 5;
 const REMOVAL_TIMEOUT: Duration = Duration::from_secs(2 * 3600);
 
 pub(crate) struct ThisHost;
-
-/// Only the node service starts its thread.
-fn voter() -> MutexGuard<'static, Voter> {
-    static VOTER: LazyLock<Mutex<Voter>> = LazyLock::new(Mutex::default);
-    VOTER.lock().unwrap_or_else(PoisonError::into_inner)
-}
 
 impl Host for ThisHost {
     fn answer(&self, question: &Question) -> Answer {
@@ -78,7 +71,7 @@ impl Host for ThisHost {
     }
 
     fn follow_files(&self, is_on_all_nodes: bool, changing: Option<&[u8]>) {
-        voter().update(is_on_all_nodes, changing);
+        voter().update(is_on_all_nodes, changing, local::reset_time_s);
     }
 
     fn erase(&self) -> Result<(), Error> {

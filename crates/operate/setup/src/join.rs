@@ -9,14 +9,16 @@ use base::text::escape_line;
 use member::Error;
 use rustls::{ClientConnection, StreamOwned};
 
-use crate::code::JoinCode;
 use crate::join_listener::PORT;
 use crate::message::{
-    self, Address, Files, Forecast, JoinRequest, PROTOCOL, REPLY_MAX, Reply, Report, Request, Role,
+    Address, Files, Forecast, JoinRequest, PROTOCOL, Reply, Report, Request, Role,
 };
 use crate::plan::Plan;
 use crate::witness::qdevice;
-use crate::{machine, remote, tls};
+use crate::{machine, remote};
+use pairing::code::JoinCode;
+use pairing::frame::{self, REPLY_MAX};
+use pairing::tls;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// Long enough for all nodes to update `corosync.conf`.
@@ -78,7 +80,7 @@ impl Connection {
                 Ok(socket) => {
                     let describe = |error: std::io::Error| format!("{host}: {error}");
                     socket.set_read_timeout(Some(REPLY_TIMEOUT)).map_err(describe)?;
-                    let config = tls::client(code.fingerprint)?;
+                    let config = tls::client(code.fingerprint).map_err(Error::refused)?;
                     let connection = ClientConnection::new(config, tls::name())
                         .map_err(|error| format!("{host}: {error}"))?;
                     let stream = StreamOwned::new(connection, socket);
@@ -98,8 +100,8 @@ impl Connection {
     }
 
     fn call(&mut self, request: &Request) -> Result<Reply, CallError> {
-        let result = message::send(&mut self.stream, request)
-            .and_then(|()| message::receive(&mut self.stream, REPLY_MAX));
+        let result = frame::send(&mut self.stream, request)
+            .and_then(|()| frame::receive(&mut self.stream, REPLY_MAX));
         result.map_err(|error| self.explain(&error))
     }
 
@@ -389,7 +391,7 @@ mod tests {
         let server = std::thread::spawn(move || {
             let session = ServerConnection::new(config).unwrap();
             let mut stream = StreamOwned::new(session, listener.accept().unwrap().0);
-            message::receive::<Request>(&mut stream, 100).unwrap();
+            frame::receive::<Request>(&mut stream, 100).unwrap();
         });
         let session =
             ClientConnection::new(tls::client(fingerprint).unwrap(), tls::name()).unwrap();

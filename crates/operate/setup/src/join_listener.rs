@@ -19,12 +19,14 @@ use member::job::JobId;
 use ring::rand::{SecureRandom, SystemRandom};
 use rustls::{ServerConfig, ServerConnection, StreamOwned};
 
-use crate::code::{Fingerprint, JoinCode, Secret};
 use crate::join_lock::{self, JoinLock};
 use crate::join_server::{ConnectionId, Input, JoinServer, Output, Plan, Rejection};
-use crate::message::{self, Address, Files, JoinRequest, REQUEST_MAX, Reply, Request, Role};
+use crate::message::{Address, Files, JoinRequest, Reply, Request, Role};
 use crate::reaction::{Follower, Reaction};
-use crate::{admission, layout, machine, remote, tls};
+use crate::{admission, layout, machine, remote};
+use pairing::code::{Fingerprint, JoinCode, Secret};
+use pairing::frame::{self, REQUEST_MAX};
+use pairing::tls;
 
 /// The TCP port. It has the same number as the ring's UDP port.
 pub(crate) const PORT: u16 = 5405;
@@ -65,7 +67,7 @@ struct JoinListener {
 
 /// Serves until the join code has expired or is invalidated.
 pub(crate) fn run() -> Result<(), Error> {
-    let (config, fingerprint) = tls::server()?;
+    let (config, fingerprint) = tls::server().map_err(Error::refused)?;
     let listener = base::listen::everywhere(PORT).map_err(|error| {
         format!(
             "cannot listen on TCP port {PORT}: {error}. Stop the program that `ss -tlnp` shows on \
@@ -137,11 +139,11 @@ fn serve_connection(
     stream.set_write_timeout(Some(HANDSHAKE_TIMEOUT))?;
     let mut stream = StreamOwned::new(ServerConnection::new(config)?, stream);
     loop {
-        let request = message::receive(&mut stream, REQUEST_MAX)?;
+        let request = frame::receive(&mut stream, REQUEST_MAX)?;
         let (reply, reply_receiver) = channel();
         events.send(ConnectionEvent::Request(conn, from, request, reply))?;
         let reply = reply_receiver.recv()?;
-        message::send(&mut stream, &reply)?;
+        frame::send(&mut stream, &reply)?;
         if !matches!(reply, Reply::Offer(_) | Reply::Start) {
             stream.conn.send_close_notify();
             stream.flush()?;

@@ -20,8 +20,8 @@ use std::time::Duration;
 
 use base::Time;
 
-use crate::code::Secret;
 use crate::message::{Files, JoinRequest, PROTOCOL, Reply, Request, Role};
+use pairing::code::Secret;
 
 pub const CODE_LIFETIME: Duration = Duration::from_secs(600);
 /// Joining is disabled after this many invalid codes. A guess has a chance of 1 in 2^64.

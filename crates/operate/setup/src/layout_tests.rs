@@ -1,6 +1,6 @@
 use super::*;
-use crate::code::Secret;
 use crate::message::PROTOCOL;
+use pairing::code::Secret;
 
 fn local(interface: &str, ip: &str, netmask: &str) -> LocalAddress {
     LocalAddress {

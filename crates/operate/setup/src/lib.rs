@@ -5,16 +5,15 @@
 //! [`host`] performs that service's steps on this host.
 //!
 //! For a joining host, [`join_server`] is the state machine, [`join_listener`] owns the sockets, and
-//! [`join`] is the client. They exchange [`message`]s over [`tls`], authenticated by a join [`code`].
+//! [`join`] is the client. They exchange [`message`]s over a connection of the crate `pairing`.
 //!
 //! [`fence`] suggests and tests fence devices. [`layout`] edits `corosync.conf`. [`machine`] sets
-//! up the local host as a node, and [`remote`] as a remote node. [`witness`] runs the witness and
-//! its client.
+//! up the local host as a node, and [`remote`] as a remote node. [`witness`] adds and removes
+//! the witness.
 
 mod admission;
 pub mod booth;
 mod cib_backup;
-pub mod code;
 mod command;
 pub mod create;
 mod existing;
@@ -43,7 +42,6 @@ pub mod rename;
 mod rotate;
 pub mod sbd;
 pub mod stop;
-mod tls;
 mod token;
 mod unfinished;
 mod units;

@@ -1,25 +1,19 @@
 //! The join protocol's messages. The joining host sends requests over TLS and gets one reply to
 //! each.
 //!
-//! A message is a 4-byte big-endian length followed by JSON. Unknown fields are ignored, so later
+//! Each message is a [frame](pairing::frame) of JSON. Unknown fields are ignored, so later
 //! releases can add some. The `rename` attributes keep the names that released versions use.
 
 use std::collections::BTreeMap;
-use std::io::{self, Read, Write};
 use std::net::IpAddr;
 
 use corosync_conf::host::LocalAddress;
-use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use crate::code::Secret;
+use pairing::code::Secret;
 
 /// The version of the join protocol.
 pub const PROTOCOL: u32 = 1;
-/// Size limit in bytes. It is small because requests are read before authentication.
-pub const REQUEST_MAX: usize = 16 << 10;
-/// Size limit in bytes, enough for a configuration, two keys and an NSS database.
-pub const REPLY_MAX: usize = 1 << 20;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Address {
@@ -148,7 +142,7 @@ pub enum Reply {
     Start,
     /// The join is complete. `next` admits the next host.
     Welcome {
-        /// A [`crate::code::JoinCode`] as text.
+        /// A [`pairing::code::JoinCode`] as text.
         next: String,
         /// Missing if the host has not asked for it, and from releases up to 0.4.0.
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -164,33 +158,11 @@ pub enum Reply {
     Refused(String),
 }
 
-pub fn send(to: &mut impl Write, message: &impl Serialize) -> io::Result<()> {
-    let bytes = serde_json::to_vec(message)?;
-    let length = u32::try_from(bytes.len()).map_err(|_| io::ErrorKind::InvalidInput)?;
-    to.write_all(&[&length.to_be_bytes()[..], &bytes].concat())?;
-    to.flush()
-}
-
-/// Receives one message. Fails with `InvalidData` if it is malformed or exceeds `limit` bytes.
-pub fn receive<T: DeserializeOwned>(from: &mut impl Read, limit: usize) -> io::Result<T> {
-    let mut length = [0; 4];
-    from.read_exact(&mut length)?;
-    let length = u32::from_be_bytes(length) as usize;
-    if length > limit {
-        let text = format!("message of {length} bytes exceeds the limit of {limit}");
-        return Err(io::Error::new(io::ErrorKind::InvalidData, text));
-    }
-    // Allocate as data arrives instead of trusting the declared length.
-    let mut bytes = Vec::new();
-    from.take(length as u64).read_to_end(&mut bytes)?;
-    if bytes.len() < length {
-        return Err(io::ErrorKind::UnexpectedEof.into());
-    }
-    Ok(serde_json::from_slice(&bytes)?)
-}
-
 #[cfg(test)]
 mod tests {
+    use std::io;
+
+    use pairing::frame::{REQUEST_MAX, receive, send};
     use rand::rngs::StdRng;
     use rand::{RngExt, SeedableRng};
 

@@ -6,9 +6,9 @@ use std::fmt::Debug;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::code::{Fingerprint, JoinCode, Secret};
 use crate::layout::{self, Transport};
-use crate::message::{self, Address, Files, Forecast, JoinRequest, PROTOCOL, Reply, Request};
+use crate::message::{Address, Files, Forecast, JoinRequest, PROTOCOL, Reply, Request};
+use pairing::code::{Fingerprint, JoinCode, Secret};
 
 const SECRET: [u8; 8] = [1, 2, 3, 4, 5, 6, 7, 8];
 
@@ -57,7 +57,7 @@ fn join_replies() {
 #[test]
 fn length_prefix() {
     let mut wire = Vec::new();
-    message::send(&mut wire, &Request::Ready).unwrap();
+    pairing::frame::send(&mut wire, &Request::Ready).unwrap();
     assert_eq!(wire, b"\0\0\0\x07\"ready\"");
 }
 

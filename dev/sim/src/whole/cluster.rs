@@ -14,11 +14,11 @@ use corosync_client::{cfg, votequorum};
 use corosync_conf::timeouts::Timeouts;
 use corosync_conf::timing::Timing;
 use health::{ANSWER_KEY, Verdict};
-use member::voter::Duty;
 use pacemaker::controld::output::{Output as ControldOutput, Removal};
 use pacemaker::pacemakerd::Daemon as Child;
 use rand::rngs::StdRng;
 use rand::{RngExt, SeedableRng};
+use witness::voter::DesiredState;
 
 use super::coverage::Rare;
 use super::findings::Findings;
@@ -140,14 +140,14 @@ impl Cluster {
         }
         let document = mix.document(&timeouts);
         let watchdog_s = mix.has_sbd().then_some(timeouts.watchdog_s);
-        let duty = Duty::read(&conf.text(), vec![0], watchdog_s.unwrap_or(0))
+        let desired = DesiredState::read(&conf.text(), vec![0], watchdog_s.unwrap_or(0))
             .expect("the generated device is valid");
         let setup = Setup {
             units: Units::Enabled,
             votes: (mix.nodes, mix.votes),
             has_mixed_votes: false,
-            device: duty.wanted().map(|it| it.device.clone()),
-            duty,
+            device: desired.wanted().map(|it| it.device.clone()),
+            desired,
             are_files_final: true,
             watchdog_s,
         };

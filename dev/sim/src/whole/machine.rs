@@ -5,10 +5,10 @@ use std::collections::VecDeque;
 use base::Time;
 use cib::fencing::watchdog::{self, SbdTimeout};
 use corosync::engine::ConnId;
-use member::voter::Duty;
 use plans::jobs::ages::Ages;
 use witness::client::Memory;
 use witness::conf::Device;
+use witness::voter::DesiredState;
 
 use super::locks::Locks;
 use super::mix::Votes;
@@ -61,7 +61,7 @@ pub(super) struct Setup {
     /// Whether a job adds or removes the witness.
     pub has_mixed_votes: bool,
     pub device: Option<Device>,
-    pub duty: Duty<Vec<u8>>,
+    pub desired: DesiredState<Vec<u8>>,
     /// False while other nodes may lack the files that a job installs.
     pub are_files_final: bool,
     /// `None` without sbd.

@@ -4,11 +4,13 @@ use base::Time;
 use corosync::engine::{ConnId, ServiceId};
 use corosync_client::request::votequorum::QDEVICE_UNREGISTER;
 use corosync_client::{RingId, TRACK_CHANGES, TRACK_CURRENT, votequorum};
-use member::voter::{DEVICE_KEY, DEVICE_NAME, Duty, Input, Orders, Output, Session, Test};
 use rand::RngExt;
 use status::View;
 use witness::client::Memory;
 use witness::server::Id;
+use witness::voter::{
+    AcceptedState, DEVICE_KEY, DEVICE_NAME, DesiredState, Input, Output, Session, Test,
+};
 use witness::wire::{Message, Revision, Tls};
 
 use super::mix::millis;
@@ -21,8 +23,8 @@ use crate::world::World;
 type Credentials = Vec<u8>;
 
 pub(super) struct Voter {
-    orders: Orders<Credentials>,
-    duty: Duty<Credentials>,
+    accepted: AcceptedState<Credentials>,
+    desired: DesiredState<Credentials>,
     session: Session<Credentials>,
     /// The session has ended, and the next one follows the duty.
     has_ended: bool,
@@ -50,22 +52,22 @@ impl Voter {
     pub fn start(
         world: &mut World,
         at: usize,
-        duty: &Duty<Credentials>,
+        desired: &DesiredState<Credentials>,
         memory: Memory,
         has_leases: bool,
     ) -> Option<Voter> {
-        let (now, wanted) = (world.now(), duty.wanted()?.clone());
+        let (now, wanted) = (world.now(), desired.wanted()?.clone());
         let request = votequorum::register_request(DEVICE_NAME).ok()?;
         let engine = world.with_services(at, |it| {
             let conn = it.connect(now, ServiceId::Votequorum);
             it.request(now, conn, &request);
             conn
         })?;
-        let mut orders = Orders::default();
-        orders.accepts(&Ok(duty.clone()), true);
+        let mut accepted = AcceptedState::default();
+        accepted.accepts(&Ok(desired.clone()), true);
         Some(Voter {
-            orders,
-            duty: duty.clone(),
+            accepted,
+            desired: desired.clone(),
             session: Session::new(now, wanted, id_of(at), Tls::Off, memory.clone()),
             has_ended: false,
             has_leases,
@@ -84,11 +86,11 @@ impl Voter {
     }
 
     pub fn has_vote(&self) -> bool {
-        self.orders.has_vote(self.session.voting())
+        self.accepted.has_vote(self.session.voting())
     }
 
     pub fn lacks_vote(&self) -> bool {
-        self.orders.lacks_vote(self.session.voting())
+        self.accepted.lacks_vote(self.session.voting())
     }
 
     /// The process ends, and the kernel closes its connections.
@@ -99,9 +101,9 @@ impl Voter {
     }
 
     /// Call [`Voter::step`] afterwards.
-    pub fn follow_files(&mut self, duty: &Duty<Credentials>, is_final: bool) {
-        if *duty != self.duty && self.orders.accepts(&Ok(duty.clone()), is_final) {
-            self.duty = duty.clone();
+    pub fn follow_files(&mut self, desired: &DesiredState<Credentials>, is_final: bool) {
+        if *desired != self.desired && self.accepted.accepts(&Ok(desired.clone()), is_final) {
+            self.desired = desired.clone();
         }
     }
 
@@ -197,13 +199,13 @@ impl Voter {
         if self.registering.is_none() {
             let engine = world.nodes[host.at].services.as_ref();
             let has_device = || engine.is_none_or(|it| it.core.map().get(DEVICE_KEY).is_some());
-            self.has_ended = self.session.follow(now, &self.duty, has_device);
+            self.has_ended = self.session.follow(now, &self.desired, has_device);
         }
         self.perform(env, world, host, path);
         if self.has_ended {
             self.close(now, path);
             if let Some(next) =
-                Voter::start(world, host.at, &self.duty, self.memory.clone(), self.has_leases)
+                Voter::start(world, host.at, &self.desired, self.memory.clone(), self.has_leases)
             {
                 let previous = std::mem::replace(self, next);
                 world.with_services(host.at, |it| it.disconnect(previous.engine));

@@ -3,7 +3,7 @@
 use std::io::IsTerminal as _;
 
 use admin::source::CibLocation;
-use setup::code::JoinCode;
+use pairing::code::JoinCode;
 use setup::create;
 use setup::join::Invitation;
 use setup::remove::Progress;

@@ -5,6 +5,7 @@ use std::io::{Read as _, Seek as _, SeekFrom};
 use std::ops::ControlFlow::{Break, Continue};
 use std::os::unix::fs::{FileTypeExt as _, OpenOptionsExt as _};
 use std::path::Path;
+use std::sync::LazyLock;
 use std::time::Duration;
 
 use base::paths;
@@ -35,6 +36,17 @@ pub(crate) fn is_installed() -> bool {
 
 pub(crate) fn is_enabled() -> bool {
     units::is_enabled(UNIT)
+}
+
+/// The time that sbd needs to reset this node, or 0 without sbd. systemd is asked only once, because
+/// the node service restarts whenever sbd does.
+pub(crate) fn reset_time_s() -> u32 {
+    static SETTINGS_PATH: LazyLock<Option<String>> = LazyLock::new(|| {
+        let is_used = sbd::pid().is_some() || is_enabled();
+        is_used.then(settings_path)
+    });
+    let settings = SETTINGS_PATH.as_ref().map(|path| fs::read(path).unwrap_or_default());
+    settings.map_or(0, |text| Settings::read(&text).reset_s())
 }
 
 fn failure() -> Option<String> {

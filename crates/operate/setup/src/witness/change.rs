@@ -11,21 +11,21 @@ use corosync_client::votequorum::{FLAG_QDEVICE_REGISTERED, Votequorum};
 use corosync_conf::file;
 use corosync_conf::text::{Conf, EditError};
 use corosync_conf::timeouts::Timeouts;
-use member::Cluster;
-use member::Error;
 use member::job::{Condition, Job, Secret, recipes};
 use member::nodes::{self, Node, names};
+use member::{Cluster, Error};
 use witness::conf::{
     Device, Request, is_configured, with_other_witness, with_witness, without_witness,
 };
 use witness::wire::{Fault, Kind, Message, Tls};
 
-use super::settings::{Credentials, is_ours};
-use super::stream::{self, Stream};
-use crate::code::JoinCode;
+use super::is_ours;
 use crate::plan::Plan;
-use crate::tls::{self, Identity};
 use crate::{jobs, machine};
+use pairing::code::JoinCode;
+use pairing::tls::{self, Identity};
+use witness_daemons::credentials::Credentials;
+use witness_daemons::stream::{self, Stream};
 
 pub(super) const TIMEOUT: Duration = Duration::from_secs(10);
 

@@ -5,10 +5,11 @@ use std::os::unix::net::UnixStream;
 use base::text::escape_for_terminal;
 use cli::{Command, Parsed, flag, operand, value};
 use member::Error;
+use pairing::frame;
 use witness::wire::{PORT, Tls};
 
-use super::daemon::{self, CONTROL_TIMEOUT, Cluster, Reply, Request};
-use crate::{machine, message, units};
+use crate::{machine, units};
+use witness_daemons::server::{self, CONTROL_TIMEOUT, Cluster, Reply, Request};
 
 const UNIT: &str = "quorate-witness.service";
 
@@ -70,7 +71,7 @@ fn run_options(parsed: &Parsed) -> Result<(u16, Tls), Error> {
 
 fn perform(parsed: &Parsed, (port, tls): (u16, Tls)) -> Result<(), Error> {
     let request = match Vec::from_iter(parsed.rest.iter().map(String::as_str))[..] {
-        ["run"] => return daemon::run(port, tls),
+        ["run"] => return server::run(port, tls).map_err(Error::Refused),
         ["setup"] => {
             start_unit()?;
             Request::Code
@@ -133,13 +134,13 @@ fn start_unit() -> Result<(), Error> {
 }
 
 fn ask(request: &Request) -> Result<Reply, Error> {
-    let [first, second] = daemon::control_sockets();
+    let [first, second] = server::control_sockets();
     let socket =
         UnixStream::connect(first).or_else(|error| UnixStream::connect(second).or(Err(error)));
     let reply = socket.and_then(|mut socket| {
         socket.set_read_timeout(Some(CONTROL_TIMEOUT * 10))?;
-        message::send(&mut socket, request)?;
-        message::receive(&mut socket, message::REPLY_MAX)
+        frame::send(&mut socket, request)?;
+        frame::receive(&mut socket, frame::REPLY_MAX)
     });
     reply.map_err(|error| {
         format!(

@@ -17,7 +17,7 @@ use witness::conf::Device;
 use witness::wire::Denial;
 
 use super::change::{TIMEOUT, await_flag};
-use super::settings::is_ours;
+use super::is_ours;
 use crate::plan::Plan;
 use crate::reaction::Reaction;
 

@@ -15,8 +15,8 @@ use member::Error;
 use member::files::{self, NewFile};
 use witness::conf::is_configured;
 
-use super::control;
 use crate::message::{Certificates, Files};
+use witness_daemons::client::qdevice_socket;
 
 /// How long our client may take to notice that it must end.
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -99,7 +99,7 @@ pub(crate) fn condition() -> Result<(), Error> {
         None if !matches!(model(), Ok(Some(_))) => Err("the cluster has no quorum device".into()),
         _ => {
             // Our client may be about to end. If it does not, corosync-qdevice reports that.
-            let is_free = || control::lock().map_or(Continue(()), |_| Break(()));
+            let is_free = || qdevice_socket::lock().map_or(Continue(()), |_| Break(()));
             let _ = programs::wait::until(TIMEOUT, Duration::from_millis(100), is_free);
             Ok(())
         }

@@ -99,7 +99,7 @@ impl Cluster {
         if machine.condition.lacks_voter {
             self.end_voter(at);
         } else if let Some(voter) = &mut machine.voter {
-            voter.follow_files(&self.setups[at].duty, self.setups[at].are_files_final);
+            voter.follow_files(&self.setups[at].desired, self.setups[at].are_files_final);
             voter.watch_revision(self.world.now(), &self.hosts[at], &mut self.witness.paths[at]);
             self.step_voter(at);
             if self.machines[at].voter.as_ref().is_some_and(Voter::has_ended) {
@@ -109,7 +109,7 @@ impl Cluster {
             let (memory, has_leases) =
                 (machine.keys.witness_memory.clone(), self.mix.has_leases(at));
             machine.voter =
-                Voter::start(&mut self.world, at, &self.setups[at].duty, memory, has_leases);
+                Voter::start(&mut self.world, at, &self.setups[at].desired, memory, has_leases);
         }
     }
 

@@ -10,8 +10,8 @@ use corosync_conf::timeouts::reset_wait_s;
 use member::job::{JobId, Record, Secret, SecretKind, Step};
 use member::sbd::{self, Header, Report, Settings, Watchdog};
 use member::service::State;
-use member::voter::Duty;
 use pacemaker_client::sbd::DiskTimeouts;
+use witness::voter::DesiredState;
 
 use self::process::Process;
 use super::Shared;
@@ -149,21 +149,22 @@ impl Member {
         let files = cluster.world.nodes[self.at].files.as_ref();
         let watchdog_s = self.sbd.as_ref().map(Settings::reset_s);
         let changing = self.state.changing_witness();
-        let duty = match files.filter(|_| !self.credentials.0.is_empty()) {
+        let desired = match files.filter(|_| !self.credentials.0.is_empty()) {
             Some(files) => {
                 let (conf, credentials) =
                     (changing.unwrap_or(&files.conf), self.credentials.0.clone());
-                Duty::read(conf, credentials, watchdog_s.unwrap_or(0)).expect("the device is valid")
+                DesiredState::read(conf, credentials, watchdog_s.unwrap_or(0))
+                    .expect("the device is valid")
             }
-            None => Duty::without_credentials(changing.is_some()),
+            None => DesiredState::without_credentials(changing.is_some()),
         };
         let setup = &mut cluster.setups[self.at];
         (setup.device, setup.are_files_final) =
-            (duty.wanted().map(|it| it.device.clone()), self.state.are_files_final());
+            (desired.wanted().map(|it| it.device.clone()), self.state.are_files_final());
         if let Some(voter) = &mut cluster.machines[self.at].voter {
-            voter.follow_files(&duty, setup.are_files_final);
+            voter.follow_files(&desired, setup.are_files_final);
         }
-        setup.duty = duty;
+        setup.desired = desired;
         (setup.watchdog_s, setup.has_mixed_votes) = (watchdog_s, changing.is_some());
         cluster.hosts[self.at].sbd = Some(setup.sbd());
     }

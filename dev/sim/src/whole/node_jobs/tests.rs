@@ -277,7 +277,7 @@ fn a_power_cut_while_the_witness_clients_take_new_settings_costs_no_quorum() {
     run.inject(Fault::PowerCut(0), seconds(60));
     // The survivors still count the lost node as a member.
     for at in 1..3 {
-        let ::member::voter::Duty::Vote(wanted) = &mut run.cluster.setups[at].duty else {
+        let witness::voter::DesiredState::Vote(wanted) = &mut run.cluster.setups[at].desired else {
             panic!()
         };
         wanted.device.test_timeout += seconds(1);

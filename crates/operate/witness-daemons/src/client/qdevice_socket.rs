@@ -22,10 +22,10 @@ const REQUEST_MAX: u64 = 4096;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Another process holds the lock.
-pub(super) struct Taken;
+pub struct Taken;
 
 /// The lock, until it is dropped. `None` if its file cannot be created: the vote matters more.
-pub(super) fn lock() -> Result<Option<File>, Taken> {
+pub fn lock() -> Result<Option<File>, Taken> {
     let path = QDEVICE_LOCK.path();
     let open = || {
         fs::create_dir_all(path.parent().unwrap_or(Path::new("/")))?;

@@ -1,5 +1,7 @@
 //! `quorate witness run`: the sockets and files around [`witness::server::Server`].
 
+mod disk;
+
 use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{self, Write as _};
@@ -13,7 +15,6 @@ use std::time::Duration;
 use base::Time;
 use base::os_error::with_remedy;
 use base::paths::{RUN, WITNESS_STATE};
-use member::Error;
 use qb::mainloop::now;
 use ring::rand::{SystemRandom, generate};
 use rustix::event::{PollFd, PollFlags};
@@ -22,29 +23,30 @@ use witness::lease::Lease;
 use witness::server::{ClusterId, Id, Input, Output, Server};
 use witness::wire::{Denial, Fault, Kind, Message, Tls};
 
-use super::disk::{self, Disk};
-use super::stream::{self, Stream};
-use crate::code::{Fingerprint, JoinCode, Secret};
-use crate::message;
-use crate::tls::{self, Identity};
+use self::disk::Disk;
+use crate::stream::{self, Stream};
+use pairing::code::{Fingerprint, JoinCode, Secret};
+use pairing::frame;
+use pairing::tls::{self, Identity};
 
 const CODE_LIFETIME: Duration = Duration::from_secs(600);
 /// Beyond this many connections without a session, the host with the most loses its oldest.
 const GREETINGS_MAX: usize = 128;
 /// How long the daemon and `quorate witness` wait for each other.
-pub(super) const CONTROL_TIMEOUT: Duration = Duration::from_secs(1);
+pub const CONTROL_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// What `quorate witness` asks the daemon.
 #[derive(Serialize, Deserialize)]
-pub(super) enum Request {
+pub enum Request {
     Code,
     Status,
     /// The name or id of a cluster.
     Forget(String),
 }
 
+/// The daemon's answer to a [`Request`].
 #[derive(Serialize, Deserialize)]
-pub(super) enum Reply {
+pub enum Reply {
     /// There is no code without TLS.
     Code {
         code: Option<String>,
@@ -56,8 +58,9 @@ pub(super) enum Reply {
     Failed(String),
 }
 
+/// A cluster in `quorate witness status`. The fields are those of its JSON.
 #[derive(Serialize, Deserialize)]
-pub(super) struct Cluster {
+pub struct Cluster {
     pub name: String,
     /// `None` for a cluster without TLS.
     pub id: Option<String>,
@@ -74,7 +77,7 @@ pub(super) struct Cluster {
 }
 
 #[derive(Serialize, Deserialize)]
-pub(super) struct ClientStatus {
+pub struct ClientStatus {
     pub node: u32,
     pub members: Vec<u32>,
     /// `None` while the witness decides.
@@ -99,11 +102,15 @@ impl State {
     }
 
     /// Only a new witness needs a disk that works.
-    fn open() -> Result<(State, Disk), Error> {
+    fn open() -> Result<(State, Disk), String> {
         let read = fs::read(State::path()).and_then(|bytes| Ok(serde_json::from_slice(&bytes)?));
         let is_new = read.as_ref().is_err_and(|error| error.kind() == io::ErrorKind::NotFound);
         let state = if is_new {
-            State { identity: Identity::generate()?, clusters: BTreeMap::new(), leases: Vec::new() }
+            State {
+                identity: Identity::generate().map_err(|error| error.to_string())?,
+                clusters: BTreeMap::new(),
+                leases: Vec::new(),
+            }
         } else {
             read.map_err(|error| {
                 format!("cannot read {}: {}", State::path().display(), with_remedy(&error))
@@ -113,8 +120,8 @@ impl State {
         Ok((if is_new { state.saved(&mut disk)? } else { state }, disk))
     }
 
-    fn bytes(&self) -> Result<Vec<u8>, Error> {
-        serde_json::to_vec(self).map_err(Error::refused)
+    fn bytes(&self) -> Result<Vec<u8>, String> {
+        serde_json::to_vec(self).map_err(|error| error.to_string())
     }
 
     fn with_lease(&self, cluster: &ClusterId, lease: Option<Lease>) -> State {
@@ -124,7 +131,7 @@ impl State {
         state
     }
 
-    fn saved(self, disk: &mut Disk) -> Result<State, Error> {
+    fn saved(self, disk: &mut Disk) -> Result<State, String> {
         disk.save(self.bytes()?).map_err(|error| {
             format!("cannot write {}: {}", State::path().display(), with_remedy(&error))
         })?;
@@ -133,7 +140,7 @@ impl State {
 }
 
 /// The first needs no disk. The second serves users who cannot create it, and earlier releases.
-pub(super) fn control_sockets() -> [PathBuf; 2] {
+pub fn control_sockets() -> [PathBuf; 2] {
     [RUN.path().join("quorate-witness/socket"), WITNESS_STATE.path().join("socket")]
 }
 
@@ -169,7 +176,8 @@ struct Daemon {
     codes: Vec<(Secret, Time)>,
 }
 
-pub(super) fn run(port: u16, tls: Tls) -> Result<(), Error> {
+/// Serves the clusters. Returns only if it cannot start.
+pub fn run(port: u16, tls: Tls) -> Result<(), String> {
     let in_folder = |error| format!("cannot use {WITNESS_STATE}: {}", with_remedy(&error));
     create_folder(WITNESS_STATE.path()).map_err(in_folder)?;
     let lock = File::open(WITNESS_STATE.path()).map_err(in_folder)?;
@@ -183,7 +191,10 @@ pub(super) fn run(port: u16, tls: Tls) -> Result<(), Error> {
     state.leases.iter().cloned().for_each(|(cluster, lease)| server.restore(cluster, lease));
     let mut daemon = Daemon {
         server,
-        tls: (tls != Tls::Off).then(|| tls::server_for_any_client(&state.identity)).transpose()?,
+        tls: (tls != Tls::Off)
+            .then(|| tls::server_for_any_client(&state.identity))
+            .transpose()
+            .map_err(|error| error.to_string())?,
         state,
         disk,
         failure: None,
@@ -351,15 +362,15 @@ impl Daemon {
     fn control(&mut self, mut socket: UnixStream) -> io::Result<()> {
         socket.set_read_timeout(Some(CONTROL_TIMEOUT))?;
         socket.set_write_timeout(Some(CONTROL_TIMEOUT))?;
-        let reply = match message::receive(&mut socket, message::REQUEST_MAX)? {
+        let reply = match frame::receive(&mut socket, frame::REQUEST_MAX)? {
             Request::Code => self.new_code(),
             Request::Status => Ok(Reply::Status(self.status())),
             Request::Forget(word) => self.forget(&word),
         };
-        message::send(&mut socket, &reply.unwrap_or_else(|why| Reply::Failed(why.into())))
+        frame::send(&mut socket, &reply.unwrap_or_else(|why| Reply::Failed(why)))
     }
 
-    fn new_code(&mut self) -> Result<Reply, Error> {
+    fn new_code(&mut self) -> Result<Reply, String> {
         let random = generate(&SystemRandom::new()).map_err(|_| "the kernel has no random data")?;
         let (fingerprint, secret) =
             (self.state.identity.fingerprint(), Secret::new(random.expose()));
@@ -391,7 +402,7 @@ impl Daemon {
     }
 
     /// A cluster without TLS is not enrolled, and loses only its lease.
-    fn forget(&mut self, word: &str) -> Result<Reply, Error> {
+    fn forget(&mut self, word: &str) -> Result<Reply, String> {
         let mut state = self.state.clone();
         let removed = state.clusters.extract_if(.., |id, name| id == word || name == word);
         let mut found = Vec::from_iter(removed.map(|(id, _)| Some(id)));

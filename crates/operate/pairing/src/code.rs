@@ -51,7 +51,8 @@ impl Secret {
         Secret(random)
     }
 
-    pub(crate) fn number(self) -> u64 {
+    /// The form in which the witness's protocol sends it.
+    pub fn number(self) -> u64 {
         u64::from_be_bytes(self.0)
     }
 

@@ -3,13 +3,13 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
+use crate::client::{self, Client, Memory, Settings, Tests};
+use crate::wire::{Fault, Heuristics, Message, Node, Revision, Ring, Tls};
 use base::{NodeId, Time};
 use corosync_client::RingId;
 use corosync_client::votequorum::Event;
-use witness::client::{self, Client, Memory, Settings, Tests};
-use witness::wire::{Fault, Heuristics, Message, Node, Revision, Ring, Tls};
 
-use super::{Duty, Wanted};
+use super::{DesiredState, VoteSettings};
 
 /// How long a report to the witness waits for a fresh revision.
 const RENEWAL_TIMEOUT: Duration = Duration::from_millis(500);
@@ -75,7 +75,7 @@ struct Testing {
 }
 
 pub struct Session<K> {
-    wanted: Wanted<K>,
+    wanted: VoteSettings<K>,
     client: Client,
     membership: Option<(Ring, Vec<u32>)>,
     testing: Option<Testing>,
@@ -85,7 +85,13 @@ pub struct Session<K> {
 
 impl<K: PartialEq> Session<K> {
     /// `memory` is what the previous session on this engine has left.
-    pub fn new(now: Time, wanted: Wanted<K>, node: NodeId, tls: Tls, memory: Memory) -> Session<K> {
+    pub fn new(
+        now: Time,
+        wanted: VoteSettings<K>,
+        node: NodeId,
+        tls: Tls,
+        memory: Memory,
+    ) -> Session<K> {
         let settings = Settings { node: node.0, tls, ..wanted.device.client.clone() };
         let mut session = Session {
             client: Client::resume(settings, memory),
@@ -99,7 +105,7 @@ impl<K: PartialEq> Session<K> {
         session
     }
 
-    pub fn wanted(&self) -> &Wanted<K> {
+    pub fn wanted(&self) -> &VoteSettings<K> {
         &self.wanted
     }
 
@@ -117,7 +123,7 @@ impl<K: PartialEq> Session<K> {
     }
 
     /// The settings, while the engine has the vote of their witness.
-    pub fn voting(&self) -> Option<&Wanted<K>> {
+    pub fn voting(&self) -> Option<&VoteSettings<K>> {
         (self.has_vote && self.client.is_granted()).then_some(&self.wanted)
     }
 
@@ -159,8 +165,13 @@ impl<K: PartialEq> Session<K> {
 
     /// Returns whether this session ends after its remaining outputs. Without its vote, a partition
     /// that lacks a node may lose quorum. `has_device` is whether the engine has a quorum device.
-    pub fn follow(&mut self, now: Time, duty: &Duty<K>, has_device: impl FnOnce() -> bool) -> bool {
-        if let Duty::Vote(next) = duty
+    pub fn follow(
+        &mut self,
+        now: Time,
+        desired: &DesiredState<K>,
+        has_device: impl FnOnce() -> bool,
+    ) -> bool {
+        if let DesiredState::Vote(next) = desired
             && (&next.nodes, next.config_version)
                 != (&self.wanted.nodes, self.wanted.config_version)
         {
@@ -170,13 +181,13 @@ impl<K: PartialEq> Session<K> {
         }
         let members = self.membership.as_ref().map_or(0, |it| it.1.len());
         let is_whole = members >= self.wanted.nodes.len();
-        let withdraws = match duty {
+        let withdraws = match desired {
             // Like a restart of the client: a ring that forms meanwhile waits for the vote. This ring
             // has all nodes, so it may keep its vote until another witness answers. A single node
             // needs that.
-            Duty::Vote(next) => return **next != self.wanted && is_whole,
-            Duty::Finish => !has_device(),
-            Duty::Leave => is_whole || !has_device(),
+            DesiredState::Vote(next) => return **next != self.wanted && is_whole,
+            DesiredState::Finish => !has_device(),
+            DesiredState::Leave => is_whole || !has_device(),
         };
         if withdraws {
             self.outputs.extend([Output::Unregister, Output::Remember(Memory::default())]);
@@ -237,7 +248,7 @@ impl<K: PartialEq> Session<K> {
     }
 
     fn begin_test(&mut self, now: Time, ring: Ring, members: &[u32]) {
-        let Wanted { device, nodes, .. } = &self.wanted;
+        let VoteSettings { device, nodes, .. } = &self.wanted;
         let names = Vec::from_iter(members.iter().filter_map(|id| nodes.get(id).cloned()));
         let test = match device.client.tests {
             Tests::Commands(_) => {

@@ -1,5 +1,9 @@
 //! The I/O of the witness's client on a node. It has its own thread in `quorate-member`, which never
-//! waits for the disk, a name server or Pacemaker. `member::voter` makes the decisions.
+//! waits for the disk, a name server or Pacemaker. `witness::voter` makes the decisions.
+
+mod heuristics;
+pub mod qdevice_socket;
+mod revision;
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, TryRecvError, channel};
@@ -14,58 +18,66 @@ use corosync_client::votequorum::Votequorum;
 use corosync_client::{CsError, TRACK_CHANGES, TRACK_CURRENT, retry};
 use corosync_conf::device_client::DeviceClient;
 use corosync_conf::file;
-use member::voter::{DEVICE_KEY, DEVICE_NAME, Input, Orders, Output, Session, Test};
 use qb::mainloop::now;
 use rustix::event::{PollFd, PollFlags};
+use witness::voter::{AcceptedState, DEVICE_KEY, DEVICE_NAME, Input, Output, Session, Test};
 use witness::wire::Tls;
 use witness::{MEMORY_KEY, TROUBLE_KEY};
 
-use super::control::{Control, Status};
-use super::heuristics;
-use super::revision::Watcher;
-use super::settings::Credentials;
-use super::stream::{self, Stream};
-use crate::{sbd, tls};
+use self::qdevice_socket::{Control, Status};
+use self::revision::Watcher;
+use crate::credentials::Credentials;
+use crate::stream::{self, Stream};
+use pairing::tls;
 
+/// The client name in requests to the CIB manager.
+const TOOL: &str = "quorate";
 /// How often the thread looks for the results of other threads, and for new settings.
 const BUSY_INTERVAL: Duration = Duration::from_millis(10);
 const IDLE_INTERVAL: Duration = Duration::from_millis(500);
 
-type Duty = member::voter::Duty<Credentials>;
-type Wanted = member::voter::Wanted<Credentials>;
+type DesiredState = witness::voter::DesiredState<Credentials>;
+type VoteSettings = witness::voter::VoteSettings<Credentials>;
 
 enum Update {
-    Settings(Duty),
+    Settings(DesiredState),
     Force(Vec<u32>),
 }
 
 /// The settings with which the thread has the vote.
-type Voting = Arc<Mutex<Option<Wanted>>>;
+type Voting = Arc<Mutex<Option<VoteSettings>>>;
 
-fn lock(voting: &Voting) -> MutexGuard<'_, Option<Wanted>> {
+fn lock(voting: &Voting) -> MutexGuard<'_, Option<VoteSettings>> {
     voting.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// The client of this process. Only the node service calls [`Voter::update`], which starts the thread.
+pub fn voter() -> MutexGuard<'static, Voter> {
+    static VOTER: LazyLock<Mutex<Voter>> = LazyLock::new(Mutex::default);
+    VOTER.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Starts the thread when the node gets a witness, and passes the settings to it.
 #[derive(Default)]
-pub(crate) struct Voter {
+pub struct Voter {
     thread: Option<(JoinHandle<()>, Sender<Update>)>,
     voting: Voting,
     has_mixed_votes: Arc<AtomicBool>,
-    orders: Orders<Credentials>,
+    accepted: AcceptedState<Credentials>,
 }
 
 impl Voter {
     /// Whether the engine has the vote of the witness that the files name.
     pub fn has_vote(&self) -> bool {
-        self.orders.has_vote(lock(&self.voting).as_ref())
+        self.accepted.has_vote(lock(&self.voting).as_ref())
     }
 
     /// Whether the files name a witness whose vote the engine does not have.
     pub fn lacks_vote(&self) -> bool {
-        self.orders.lacks_vote(lock(&self.voting).as_ref())
+        self.accepted.lacks_vote(lock(&self.voting).as_ref())
     }
 
+    /// An administrator has confirmed that all nodes except these are off.
     pub fn force(&self, members: Vec<u32>) {
         if let Some((_, sender)) = &self.thread {
             eprintln!("an administrator confirms that all nodes except {members:?} are off");
@@ -74,43 +86,42 @@ impl Voter {
         }
     }
 
-    /// `is_final` is false while other nodes may lack the change of the files.
-    pub fn update(&mut self, is_final: bool, changing: Option<&[u8]>) {
+    /// Reads the files, and follows them. `is_final` is false while other nodes may lack their change.
+    /// `changing` is the `corosync.conf` with the witness, while a job adds or removes it.
+    /// `watchdog_s` returns the time that sbd needs to reset a node, or 0 without sbd.
+    pub fn update(&mut self, is_final: bool, changing: Option<&[u8]>, watchdog_s: fn() -> u32) {
         self.has_mixed_votes.store(changing.is_some(), Ordering::Relaxed);
         if self.thread.take_if(|(thread, _)| thread.is_finished()).is_some() {
-            self.orders = Orders::default();
+            self.accepted = AcceptedState::default();
         }
-        let read = read_duty(changing);
-        if !self.orders.accepts(&read, is_final) {
+        let read = read_desired_state(changing, watchdog_s);
+        if !self.accepted.accepts(&read, is_final) {
             return;
         }
         match (read, &self.thread) {
             (Err(why), _) => eprintln!("cannot read the settings of the witness: {why}"),
             // If the thread has just ended, the next call starts another.
-            (Ok(duty), Some((_, sender))) => drop(sender.send(Update::Settings(duty))),
-            (Ok(duty @ Duty::Vote(_)), None) => {
+            (Ok(desired), Some((_, sender))) => drop(sender.send(Update::Settings(desired))),
+            (Ok(desired @ DesiredState::Vote(_)), None) => {
                 let ((sender, updates), voting) = (channel(), self.voting.clone());
                 let has_mixed_votes = self.has_mixed_votes.clone();
                 let thread = std::thread::spawn(move || {
-                    if let Err(error) = run(duty, &updates, &voting, &has_mixed_votes) {
+                    if let Err(error) = run(desired, &updates, &voting, &has_mixed_votes) {
                         eprintln!("cannot pass the witness's vote to corosync: {error}");
                     }
                 });
                 self.thread = Some((thread, sender));
             }
-            (Ok(Duty::Finish | Duty::Leave), None) => {}
+            (Ok(DesiredState::Finish | DesiredState::Leave), None) => {}
         }
     }
 }
 
-/// `None` without sbd. systemd is asked only once, because this service restarts whenever sbd does.
-static SBD_SETTINGS: LazyLock<Option<String>> = LazyLock::new(|| {
-    let is_used = pacemaker_client::sbd::pid().is_some() || sbd::local::is_enabled();
-    is_used.then(sbd::settings_path)
-});
-
-fn read_duty(changing: Option<&[u8]>) -> Result<Duty, String> {
-    let end = Duty::without_credentials(changing.is_some());
+fn read_desired_state(
+    changing: Option<&[u8]>,
+    watchdog_s: fn() -> u32,
+) -> Result<DesiredState, String> {
+    let end = DesiredState::without_credentials(changing.is_some());
     let credentials = match std::fs::read(WITNESS_CREDENTIALS.path()) {
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(end),
         Ok(bytes) if bytes.is_empty() => return Ok(end),
@@ -123,16 +134,17 @@ fn read_duty(changing: Option<&[u8]>) -> Result<Duty, String> {
     }
     let credentials = credentials.and_then(|bytes| Ok(serde_json::from_slice(&bytes)?));
     let credentials = credentials.map_err(|error| format!("{WITNESS_CREDENTIALS}: {error}"))?;
-    let settings = SBD_SETTINGS.as_ref().map(|path| std::fs::read(path).unwrap_or_default());
-    let watchdog_s = settings.map_or(0, |it| sbd::Settings::read(&it).reset_s());
-    Duty::read(text, credentials, watchdog_s)
+    DesiredState::read(text, credentials, watchdog_s())
 }
 
 /// Waits while `corosync-qdevice` runs. Returns `None` if our client is no longer needed.
-fn take_control(duty: &mut Duty, updates: &Receiver<Update>) -> Result<Option<Control>, CsError> {
+fn take_control(
+    desired: &mut DesiredState,
+    updates: &Receiver<Update>,
+) -> Result<Option<Control>, CsError> {
     let publish = |why: &str| Cmap::connect()?.set(TROUBLE_KEY, &Value::Str(why.into()));
     let mut is_reported = false;
-    while matches!(duty, Duty::Vote(_)) {
+    while matches!(desired, DesiredState::Vote(_)) {
         if let Ok(control) = Control::take() {
             return Ok(Some(control));
         }
@@ -142,7 +154,7 @@ fn take_control(duty: &mut Duty, updates: &Receiver<Update>) -> Result<Option<Co
             is_reported = publish(why).is_ok();
         }
         match updates.recv_timeout(IDLE_INTERVAL) {
-            Ok(Update::Settings(next)) => *duty = next,
+            Ok(Update::Settings(next)) => *desired = next,
             Ok(Update::Force(_)) | Err(RecvTimeoutError::Timeout) => {}
             Err(RecvTimeoutError::Disconnected) => break,
         }
@@ -151,13 +163,13 @@ fn take_control(duty: &mut Duty, updates: &Receiver<Update>) -> Result<Option<Co
 }
 
 fn run(
-    mut duty: Duty,
+    mut desired: DesiredState,
     updates: &Receiver<Update>,
     voting: &Voting,
     has_mixed_votes: &AtomicBool,
 ) -> Result<(), CsError> {
-    let Some(control) = take_control(&mut duty, updates)? else { return Ok(()) };
-    while let Duty::Vote(current) = duty.clone() {
+    let Some(control) = take_control(&mut desired, updates)? else { return Ok(()) };
+    while let DesiredState::Vote(current) = desired.clone() {
         let mut shell = Shell::start(*current)?;
         let mut has_ended = false;
         while !has_ended {
@@ -167,12 +179,12 @@ fn run(
             *lock(voting) = shell.session.voting().cloned();
             for update in updates.try_iter() {
                 match update {
-                    Update::Settings(next) => duty = next,
+                    Update::Settings(next) => desired = next,
                     Update::Force(members) => shell.handle(Input::Force(members))?,
                 }
             }
             let has_device = || shell.cmap.get_str(DEVICE_KEY) != Ok(None);
-            has_ended = shell.session.follow(now(), &duty, has_device);
+            has_ended = shell.session.follow(now(), &desired, has_device);
             shell.perform()?;
         }
     }
@@ -206,7 +218,7 @@ struct Shell {
 }
 
 impl Shell {
-    fn start(wanted: Wanted) -> Result<Shell, CsError> {
+    fn start(wanted: VoteSettings) -> Result<Shell, CsError> {
         let mut engine = Votequorum::connect()?;
         let node = engine.info(NodeId(0))?.node;
         patiently(|| engine.qdevice_register(DEVICE_NAME))?;
@@ -297,7 +309,7 @@ impl Shell {
 
     fn perform(&mut self) -> Result<(), CsError> {
         while let Some(output) = self.session.poll_output() {
-            let Wanted { device, credentials, .. } = self.session.wanted();
+            let VoteSettings { device, credentials, .. } = self.session.wanted();
             let mut sent = Ok(());
             match (output, &mut self.stream) {
                 (Output::Send(message), Some(stream)) => sent = stream.send(&message),

@@ -1,15 +1,15 @@
 //! When the witness's client votes, and when it gives its vote up. No I/O.
 //!
-//! The node service reads a [`Duty`] from the files, and [`Orders`] selects those that the client
-//! gets. The client runs one [`Session`] for each set of settings. `K` is the type of the
-//! credentials.
+//! The node service reads a [`DesiredState`] from the files, and [`AcceptedState`] decides when the
+//! client follows a new one. The client runs one [`Session`] for each set of [`VoteSettings`]. `K` is
+//! the type of the credentials.
 
-mod duty;
+mod desired_state;
 mod session;
 #[cfg(test)]
 mod tests;
 
-pub use duty::{Duty, Orders, Wanted};
+pub use desired_state::{AcceptedState, DesiredState, VoteSettings};
 pub use session::{Input, Output, Session, Test};
 
 /// corosync-qdevice uses the same name, so one cluster can have both clients.

@@ -1,21 +1,21 @@
 use std::time::Duration;
 
+use crate::client::Memory;
+use crate::wire::{Heuristics, Kind, Message, Revision, Tls};
 use base::{NodeId, Time};
 use corosync_client::RingId;
 use corosync_client::votequorum::Event;
-use witness::client::Memory;
-use witness::wire::{Heuristics, Kind, Message, Revision, Tls};
 
 use super::*;
 
-fn duty(host: &str, timeout_ms: u32, nodes: u32) -> Duty<u8> {
+fn desired(host: &str, timeout_ms: u32, nodes: u32) -> DesiredState<u8> {
     let nodes = (1..=nodes).map(|id| format!("node {{\nnodeid: {id}\nname: n{id}\n}}\n"));
     let text = format!(
         "totem {{\ncluster_name: c\n}}\nnodelist {{\n{}}}\nquorum {{\ndevice {{\nmodel: net\n\
          timeout: {timeout_ms}\nsync_timeout: 6000\nnet {{\nhost: {host}\n}}\n}}\n}}\n",
         String::from_iter(nodes)
     );
-    Duty::read(text.as_bytes(), 0, 0).unwrap()
+    DesiredState::read(text.as_bytes(), 0, 0).unwrap()
 }
 
 fn outputs(session: &mut Session<u8>) -> Vec<Output> {
@@ -24,7 +24,7 @@ fn outputs(session: &mut Session<u8>) -> Vec<Output> {
 
 /// Node 1 of two is connected, and has begun the test for a ring with so many members.
 fn session(members: u32) -> Session<u8> {
-    let wanted = duty("a", 30_000, 2).wanted().unwrap().clone();
+    let wanted = desired("a", 30_000, 2).wanted().unwrap().clone();
     // A node that has had no vote reports a failure, whatever its test says.
     let memory = serde_json::from_str(r#"{"granted": {"node": 1, "seq": 2}}"#).unwrap();
     let mut session = Session::new(Time::ZERO, wanted, NodeId(1), Tls::Off, memory);
@@ -44,14 +44,14 @@ fn session(members: u32) -> Session<u8> {
 fn a_partition_that_lacks_a_node_keeps_its_session() {
     // For one and two members: whether the session ends, and whether it withdraws its vote then.
     for (next, has_device, ends, withdraws) in [
-        (duty("a", 30_000, 2), true, [false, false], false),
-        (duty("a", 30_000, 1), true, [false, false], false),
-        (duty("a", 4000, 2), true, [false, true], false),
-        (duty("b", 30_000, 3), true, [false, false], false),
-        (Duty::without_credentials(true), true, [false, false], true),
-        (Duty::without_credentials(true), false, [true, true], true),
-        (Duty::without_credentials(false), true, [false, true], true),
-        (Duty::without_credentials(false), false, [true, true], true),
+        (desired("a", 30_000, 2), true, [false, false], false),
+        (desired("a", 30_000, 1), true, [false, false], false),
+        (desired("a", 4000, 2), true, [false, true], false),
+        (desired("b", 30_000, 3), true, [false, false], false),
+        (DesiredState::without_credentials(true), true, [false, false], true),
+        (DesiredState::without_credentials(true), false, [true, true], true),
+        (DesiredState::without_credentials(false), true, [false, true], true),
+        (DesiredState::without_credentials(false), false, [true, true], true),
     ] {
         for (members, ends) in [1, 2].into_iter().zip(ends) {
             let mut session = session(members);
@@ -89,11 +89,12 @@ fn the_report_waits_for_the_test_and_briefly_for_the_revision() {
 
 #[test]
 fn another_witness_waits_until_all_nodes_have_its_files() {
-    let (mut orders, old, new) = (Orders::default(), duty("a", 3000, 2), duty("b", 3000, 2));
-    assert!(!orders.has_vote(None) && !orders.lacks_vote(None));
-    assert!(orders.accepts(&Ok(old.clone()), false) && !orders.accepts(&Ok(old.clone()), true));
-    assert!(!orders.accepts(&Ok(new.clone()), false) && orders.has_vote(old.wanted()));
-    assert!(orders.accepts(&Ok(new.clone()), true) && orders.lacks_vote(old.wanted()));
-    assert!(orders.has_vote(new.wanted()) && !orders.lacks_vote(new.wanted()));
-    assert!(orders.accepts(&Ok(duty("b", 4000, 2)), false));
+    let (mut accepted, old, new) =
+        (AcceptedState::default(), desired("a", 3000, 2), desired("b", 3000, 2));
+    assert!(!accepted.has_vote(None) && !accepted.lacks_vote(None));
+    assert!(accepted.accepts(&Ok(old.clone()), false) && !accepted.accepts(&Ok(old.clone()), true));
+    assert!(!accepted.accepts(&Ok(new.clone()), false) && accepted.has_vote(old.wanted()));
+    assert!(accepted.accepts(&Ok(new.clone()), true) && accepted.lacks_vote(old.wanted()));
+    assert!(accepted.has_vote(new.wanted()) && !accepted.lacks_vote(new.wanted()));
+    assert!(accepted.accepts(&Ok(desired("b", 4000, 2)), false));
 }

@@ -7,7 +7,7 @@ use programs::Program;
 use status::View;
 use status::partition::outweighs;
 
-use crate::machine::TOOL;
+use super::TOOL;
 
 /// Runs the commands at the same time. All must succeed within the limit.
 pub(super) fn commands_pass(commands: &[String], limit: Duration) -> bool {

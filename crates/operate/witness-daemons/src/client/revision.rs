@@ -7,12 +7,12 @@ use std::time::{Duration, Instant, SystemTime};
 use admin::source::{Call, CibLocation, OpenMode};
 use base::paths::CIB;
 use cib::operation::call::NO_CHILDREN;
-use member::voter::Input;
 use status::partition::configuration_version;
+use witness::voter::Input;
 use witness::wire::Revision;
 use xml::Element;
 
-use crate::machine::TOOL;
+use super::TOOL;
 
 /// The controller's file with the last quorate ring that had the CIB.
 const LAST_QUORUM: &str = "last-quorum";

@@ -7,12 +7,12 @@ use std::time::Duration;
 use rustix::event::{PollFd, PollFlags, Timespec};
 use witness::wire::{Fault, MESSAGE_MAX, Message};
 
-use crate::code::Fingerprint;
+use pairing::code::Fingerprint;
 
 /// A peer that leaves this many bytes unread is dropped.
 const UNSENT_MAX: usize = 8 * MESSAGE_MAX;
 
-pub(super) struct Stream {
+pub struct Stream {
     socket: TcpStream,
     tls: Option<rustls::Connection>,
     received: Vec<u8>,
@@ -124,7 +124,7 @@ fn is_temporary(error: &io::Error) -> bool {
 }
 
 /// Waits until a descriptor is ready. After an interruption, none is.
-pub(super) fn wait(fds: &mut [PollFd<'_>], limit: Option<Duration>) {
+pub fn wait(fds: &mut [PollFd<'_>], limit: Option<Duration>) {
     let limit = limit.and_then(|limit| Timespec::try_from(limit).ok());
     let _ = rustix::event::poll(fds, limit.as_ref());
 }

@@ -24,6 +24,16 @@ fn provider() -> Arc<CryptoProvider> {
     Arc::new(ring::default_provider())
 }
 
+/// Why a TLS client or server cannot be set up.
+#[derive(Debug, thiserror::Error)]
+pub enum SetupError {
+    #[error("cannot generate a TLS certificate: {0}. This is a bug; please report it")]
+    Certificate(rcgen::Error),
+    /// The library does not accept the certificate, its key or the protocol version.
+    #[error(transparent)]
+    Rejected(Error),
+}
+
 /// A self-signed certificate and its key, both as DER.
 #[derive(Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Identity {
@@ -32,10 +42,9 @@ pub struct Identity {
 }
 
 impl Identity {
-    pub fn generate() -> Result<Identity, member::Error> {
-        let generated = rcgen::generate_simple_self_signed([NAME.to_owned()]).map_err(|error| {
-            format!("cannot generate a TLS certificate: {error}. This is a bug; please report it")
-        })?;
+    pub fn generate() -> Result<Identity, SetupError> {
+        let generated = rcgen::generate_simple_self_signed([NAME.to_owned()])
+            .map_err(SetupError::Certificate)?;
         let certificate = generated.cert.der().to_vec();
         Ok(Identity { certificate, key: generated.signing_key.serialize_der() })
     }
@@ -54,20 +63,20 @@ impl Identity {
 }
 
 /// Creates a server configuration with a new certificate.
-pub fn server() -> Result<(Arc<ServerConfig>, Fingerprint), member::Error> {
+pub fn server() -> Result<(Arc<ServerConfig>, Fingerprint), SetupError> {
     let identity = Identity::generate()?;
     Ok((server_with(&identity, Arc::new(NoClientAuth))?, identity.fingerprint()))
 }
 
 /// Each client must prove that it owns a certificate. The caller decides what that one may do.
-pub fn server_for_any_client(identity: &Identity) -> Result<Arc<ServerConfig>, member::Error> {
+pub fn server_for_any_client(identity: &Identity) -> Result<Arc<ServerConfig>, SetupError> {
     server_with(identity, Arc::new(AnyCertificate(provider())))
 }
 
 fn server_with(
     identity: &Identity,
     clients: Arc<dyn ClientCertVerifier>,
-) -> Result<Arc<ServerConfig>, member::Error> {
+) -> Result<Arc<ServerConfig>, SetupError> {
     let mut config = ServerConfig::builder_with_provider(provider())
         .with_protocol_versions(&[&TLS13])
         .and_then(|builder| {
@@ -75,15 +84,15 @@ fn server_with(
                 .with_client_cert_verifier(clients)
                 .with_single_cert(identity.chain(), identity.key())
         })
-        .map_err(member::Error::refused)?;
+        .map_err(SetupError::Rejected)?;
     // Clients never resume sessions.
     config.send_tls13_tickets = 0;
     Ok(Arc::new(config))
 }
 
 /// Creates a client configuration that accepts only the certificate with this fingerprint.
-pub fn client(fingerprint: Fingerprint) -> Result<Arc<ClientConfig>, member::Error> {
-    Ok(Arc::new(pinning(fingerprint).map_err(member::Error::refused)?.with_no_client_auth()))
+pub fn client(fingerprint: Fingerprint) -> Result<Arc<ClientConfig>, SetupError> {
+    Ok(Arc::new(pinning(fingerprint).map_err(SetupError::Rejected)?.with_no_client_auth()))
 }
 
 /// As [`client`], for a client that shows a certificate.
@@ -198,7 +207,7 @@ impl ClientCertVerifier for AnyCertificate {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::message::{self, Request};
+    use crate::frame;
     use rustls::{ServerConnection, StreamOwned};
     use std::os::unix::net::UnixStream;
 
@@ -206,15 +215,15 @@ mod tests {
     fn connect_and_send(
         server: &Arc<ServerConfig>,
         expected: Fingerprint,
-    ) -> (bool, std::io::Result<Request>) {
+    ) -> (bool, std::io::Result<String>) {
         let (client_end, server_end) = UnixStream::pair().unwrap();
         let server = ServerConnection::new(Arc::clone(server)).unwrap();
         let listening = std::thread::spawn(move || {
-            message::receive::<Request>(&mut StreamOwned::new(server, server_end), 100)
+            frame::receive::<String>(&mut StreamOwned::new(server, server_end), 100)
         });
         let client = ClientConnection::new(client(expected).unwrap(), name()).unwrap();
         let mut client_end = StreamOwned::new(client, client_end);
-        let sent = message::send(&mut client_end, &Request::Ready);
+        let sent = frame::send(&mut client_end, &"ready");
         // Keep the socket open until the server has read. After a failure, close it to unblock the
         // server.
         let kept = sent.is_ok().then_some(client_end);
@@ -226,7 +235,7 @@ mod tests {
     fn the_client_accepts_only_the_pinned_certificate() {
         let (config, fingerprint) = server().unwrap();
         let (sent, received) = connect_and_send(&config, fingerprint);
-        assert!(sent && matches!(received, Ok(Request::Ready)), "{received:?}");
+        assert!(sent && received.as_ref().is_ok_and(|it| it == "ready"), "{received:?}");
         let (_, other) = server().unwrap();
         let (sent, received) = connect_and_send(&config, other);
         assert!(!sent && received.is_err(), "{received:?}");
