@@ -178,7 +178,7 @@ fn evaluate(location: &CibLocation, readings: &mut Readings) -> (Model, Vec<Prob
     let (model, problems) = readings.evaluate(cib.as_deref(), &secrets, mask);
     let idle = cib.as_ref().filter(|_| model.status.live && model.status.at_rest);
     match idle.and_then(|cib| {
-        forecast::survival::of_each_node(cib, forecast::Facts::of_readings(&readings), || false)
+        forecast::survival::of_each_node(cib, forecast::Facts::of_readings(readings), || false)
     }) {
         Some(survival) if !survival.not_survived.is_empty() => {
             readings.observed.not_survived = survival.not_survived;

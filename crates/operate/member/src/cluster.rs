@@ -28,7 +28,7 @@ pub struct Cluster {
 
 impl Cluster {
     pub fn connect() -> Result<Cluster, Error> {
-        let conf = file::read()?;
+        let conf = file::read().map_err(Error::refused)?;
         let nodes = nodes::from_conf(&conf)?;
         let mut group = Group::join(GROUP)?;
         // A service of this release joins that group last.

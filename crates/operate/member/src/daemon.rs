@@ -69,7 +69,7 @@ pub fn run(host: &'static dyn Host) -> Result<(), Error> {
     base::systemd::notify_ready();
     while !daemon.has_left {
         if earlier.is_finished() {
-            let bug = || "a thread has crashed. This is a bug; please report it".into();
+            let bug = || Error::unknown("a thread has crashed. This is a bug; please report it");
             return earlier.join().unwrap_or_else(|_| Err(bug()));
         }
         match finished.try_recv() {

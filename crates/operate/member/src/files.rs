@@ -108,7 +108,7 @@ pub fn remove(path: &Path) -> Result<(), Error> {
     let dir = path.parent().unwrap_or(Path::new("/"));
     remove_leftovers(dir);
     match fs::remove_file(path).and_then(|()| File::open(dir)?.sync_all()) {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(Error::Refused(format!(
+        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(Error::Unknown(format!(
             "cannot remove {}: {}",
             path.display(),
             with_remedy(&error)

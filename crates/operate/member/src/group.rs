@@ -75,13 +75,12 @@ pub(crate) fn check_key() -> Result<(), Error> {
     if key::current().len() >= KEY_MIN {
         return Ok(());
     }
-    Err(format!(
+    Err(Error::Refused(format!(
         "cannot authenticate requests between the nodes: the key {} is missing, unreadable or too \
          short. As root, copy it from another node. If no node has one, run `corosync-keygen` on \
          one node, and copy the file to the others; no restart is needed",
         key::path_in(&corosync_conf::file::read().unwrap_or_default())
-    )
-    .into())
+    )))
 }
 
 fn corosync_error(error: CsError) -> Error {
@@ -250,7 +249,7 @@ pub(crate) fn random<const N: usize>() -> Result<[u8; N], Error> {
     let filled = SystemRandom::new().fill(&mut bytes);
     filled
         .map(|()| bytes)
-        .map_err(|_| "the kernel returned no random data; nothing was changed".into())
+        .map_err(|_| Error::refused("the kernel returned no random data; nothing was changed"))
 }
 
 #[cfg(test)]

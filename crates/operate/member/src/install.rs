@@ -28,16 +28,16 @@ pub(crate) fn secret_path(kind: SecretKind, conf: &[u8]) -> PathBuf {
 }
 
 pub(crate) fn read_secret(kind: SecretKind) -> Result<Secret, Error> {
-    let path = secret_path(kind, &file::read()?);
+    let path = secret_path(kind, &file::read().map_err(Error::refused)?);
     match fs::read(&path) {
         Ok(bytes) => Ok(Secret(bytes)),
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(Secret::default()),
-        Err(error) => Err(format!("cannot read {}: {error}", path.display()).into()),
+        Err(error) => Err(Error::Refused(format!("cannot read {}: {error}", path.display()))),
     }
 }
 
 pub(crate) fn require_conf(expected: &[u8]) -> Result<(), Error> {
-    if file::read()? == expected {
+    if file::read().map_err(Error::refused)? == expected {
         return Ok(());
     }
     Err(Error::Refused(format!(
@@ -50,8 +50,9 @@ pub(crate) fn require_conf(expected: &[u8]) -> Result<(), Error> {
 
 /// A job takes its nodes from the file, and makes the engines load it.
 pub(crate) fn require_loaded() -> Result<(), Error> {
-    let mut differences = doctor::differences_from_engine(&read_config(file::PATH.path())?)
-        .map_err(|error| {
+    let mut differences =
+        doctor::differences_from_engine(&read_config(file::PATH.path()).map_err(Error::refused)?)
+            .map_err(|error| {
             Error::Unknown(format!(
                 "cannot compare {} with the running corosync ({error}); check `systemctl status \
                  corosync`",
@@ -94,12 +95,13 @@ pub fn check_files(
 pub(crate) fn write(job: &Job, wanted: Files, secrets: Option<&Secrets>) -> Result<(), Error> {
     let Some(conf) = job.confs.get(wanted.conf) else { return Ok(()) };
     if let Some(kind) = job.secret_kind {
-        let Secrets { old, new } = secrets.ok_or("this node has lost the job's secret")?;
+        let Secrets { old, new } =
+            secrets.ok_or_else(|| Error::refused("this node has lost the job's secret"))?;
         if kind == SecretKind::ClusterKey {
             let mut lines = String::new();
             for conf in job.confs.iter().filter(|_| wanted.accepts_both_keys) {
                 for key in [old, new] {
-                    lines.push_str(&Accepted::new(conf, &key.0)?.line());
+                    lines.push_str(&Accepted::new(conf, &key.0).map_err(Error::refused)?.line());
                 }
             }
             set(NewFile::new(accepted::PATH.path(), lines.as_bytes(), 0o400))?;
@@ -112,12 +114,14 @@ pub(crate) fn write(job: &Job, wanted: Files, secrets: Option<&Secrets>) -> Resu
 
 /// An empty file is removed. An unchanged one needs no space, so an undo works on a full disk.
 fn set(file: NewFile) -> Result<(), Error> {
-    match fs::read(&file.path) {
+    let result = match fs::read(&file.path) {
         Ok(old) if old == file.bytes => Ok(()),
         Err(error) if error.kind() == ErrorKind::NotFound && file.bytes.is_empty() => Ok(()),
         _ if file.bytes.is_empty() => files::remove(&file.path),
         _ => file.write(),
-    }
+    };
+    // The step may have written another file before.
+    result.map_err(Error::after_change)
 }
 
 /// Makes all engines of the ring reload their files.

@@ -55,7 +55,7 @@ pub(crate) fn seal_for<'a>(
     shares: impl IntoIterator<Item = &'a Vec<u8>>,
 ) -> Result<Vec<SealedKey>, Error> {
     let sealed: Option<_> = shares.into_iter().map(|to| seal(key, to)).collect();
-    sealed.ok_or_else(|| "cannot encrypt the new key; repeat the command".into())
+    sealed.ok_or_else(|| Error::refused("cannot encrypt the new key; repeat the command"))
 }
 
 fn seal(key: &[u8], to: &[u8]) -> Option<SealedKey> {

@@ -26,7 +26,11 @@ pub struct Peer {
 
 /// The node list, ordered by id.
 pub fn from_conf(conf: &[u8]) -> Result<Vec<Node>, Error> {
-    Ok(file::nodes(conf)?.into_iter().map(|(id, name)| Node { id, name }).collect())
+    Ok(file::nodes(conf)
+        .map_err(Error::refused)?
+        .into_iter()
+        .map(|(id, name)| Node { id, name })
+        .collect())
 }
 
 /// The names for a message, or `None` without any node.

@@ -73,7 +73,7 @@ fn check_files(cluster: &mut Cluster, job: &Job) -> Result<Vec<String>, Error> {
         match answers.iter().find(|(it, _)| it == node) {
             Some((_, Answer::Check(Ok(())))) => {}
             Some((_, Answer::Check(Err(why)))) => {
-                return Err(format!("{}: {why}", node.name).into());
+                return Err(Error::Refused(format!("{}: {why}", node.name)));
             }
             _ => notes.push(format!(
                 "the files on {} were not checked: its quorate-member has not replied, and may \

@@ -72,7 +72,10 @@ pub(crate) fn prepare<T>(
 
 pub(crate) fn require_for(cluster: &Cluster, job: &Job) -> Result<(), Error> {
     let changes = job.confs.iter().skip(1);
-    changes.rev().try_for_each(|it| corosync_conf::proxmox::check_change(Some(it)))?;
+    changes
+        .rev()
+        .try_for_each(|it| corosync_conf::proxmox::check_change(Some(it)))
+        .map_err(Error::refused)?;
     cluster.require(&job.nodes)?;
     cluster.require(&[cluster.own()])
 }
@@ -167,7 +170,9 @@ fn follow(
 pub fn cancel(id: &str, force: bool, progress: &dyn Fn(&str)) -> Result<String, Error> {
     let published = Published::read()?;
     let job = published.current.as_ref().filter(|it| it.id == id);
-    let job = job.ok_or_else(|| format!("there is no job {id}; `quorate jobs` lists them"))?;
+    let job = job.ok_or_else(|| {
+        Error::Refused(format!("there is no job {id}; `quorate jobs` lists them"))
+    })?;
     let (rank, skipped) = (published.rank, names(&published.absent).filter(|_| force));
     if let Some(names) = &skipped
         && Quorum::connect().and_then(|mut it| it.is_quorate()) != Ok(true)

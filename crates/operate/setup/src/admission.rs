@@ -69,9 +69,11 @@ pub(crate) fn reaction(
 
 /// The node that `conf` has, and this node's `corosync.conf` lacks.
 fn added_node(conf: &[u8]) -> Result<nodes::Node, Error> {
-    let known = nodes::from_conf(&file::read()?)?;
+    let known = nodes::from_conf(&file::read().map_err(Error::refused)?)?;
     let added = nodes::from_conf(conf)?.into_iter().find(|it| !known.contains(it));
-    Ok(added.ok_or("corosync.conf has changed; run `quorate cluster join` again")?)
+    added.ok_or_else(|| {
+        Error::refused("corosync.conf has changed; run `quorate cluster join` again")
+    })
 }
 
 /// Returns when all nodes expect the host. The job ends when the host is online.
@@ -81,7 +83,9 @@ pub(crate) fn add(old: &[u8], new: &[u8]) -> Result<JobId, Rejection> {
     let mut plan = |cluster: &mut Cluster| {
         is_outdated = cluster.conf != old;
         let node = nodes::from_conf(new)?.into_iter().find(|it| !cluster.nodes.contains(it));
-        let node = node.filter(|_| !is_outdated).ok_or("corosync.conf has changed")?;
+        let node = node
+            .filter(|_| !is_outdated)
+            .ok_or_else(|| Error::refused("corosync.conf has changed"))?;
         Ok(recipes::join(cluster.start(), new.to_vec(), node))
     };
     let awaits_host = |it: Option<&Step>| matches!(it, Some(Step::Host(HostStep::AwaitOnline(_))));
@@ -98,7 +102,8 @@ pub(crate) fn add(old: &[u8], new: &[u8]) -> Result<JobId, Rejection> {
 pub(crate) fn take_back(job: Option<JobId>, name: &str) -> Result<(), Error> {
     // The job may have ended already. The file shows what is left to do.
     let _ = job.map(|id| member::cancel(&id.to_string(), false, &|_| {}));
-    if nodes::from_conf(&file::read()?)?.iter().all(|it| it.name != name) {
+    let conf = file::read().map_err(Error::Unknown)?;
+    if nodes::from_conf(&conf).map_err(Error::unknown)?.iter().all(|it| it.name != name) {
         return Ok(());
     }
     remove::remove_nodes(&[name.to_owned()], false, &|_| {})

@@ -31,10 +31,13 @@ fn split_list(text: &str) -> impl Iterator<Item = &str> {
 /// Parses an IP address that other hosts can reach.
 pub fn address(text: &str) -> Result<IpAddr, Error> {
     let address: Option<IpAddr> = text.parse().ok();
-    address
-        .filter(|ip| !ip.is_unspecified() && !ip.is_loopback() && !ip.is_multicast())
-        .ok_or_else(|| format!("expected an IP address that other hosts can reach, found `{text}`"))
-        .map_err(Error::Refused)
+    address.filter(|ip| !ip.is_unspecified() && !ip.is_loopback() && !ip.is_multicast()).ok_or_else(
+        || {
+            Error::Refused(format!(
+                "expected an IP address that other hosts can reach, found `{text}`"
+            ))
+        },
+    )
 }
 
 /// Parses `"NAME=IP NAME=IP"`.
@@ -42,29 +45,26 @@ pub fn sites(text: &str) -> Result<Vec<Site>, Error> {
     let mut sites: Vec<Site> = Vec::new();
     for word in split_list(text) {
         let Some((name, ip)) = word.split_once('=').filter(|(name, _)| is_valid_name(name)) else {
-            return Err(format!(
+            return Err(Error::Refused(format!(
                 "expected NAME=IP for each cluster (NAME may contain letters, digits, dots, \
                  dashes and underscores), found `{word}`"
-            )
-            .into());
+            )));
         };
-        let address = address(ip).map_err(|reason| format!("{name}: {reason}"))?;
+        let address = address(ip).map_err(|reason| Error::Refused(format!("{name}: {reason}")))?;
         if let Some(duplicate) =
             sites.iter().find(|site| site.name == name || site.address == address)
         {
-            return Err(format!(
+            return Err(Error::Refused(format!(
                 "each cluster needs a unique name and address, found `{}={}` and `{word}`",
                 duplicate.name, duplicate.address
-            )
-            .into());
+            )));
         }
         sites.push(Site { name: name.to_owned(), address });
     }
     if sites.len() < 2 {
-        return Err(format!(
+        return Err(Error::Refused(format!(
             "expected two clusters or more, as in \"paris=10.1.0.9 rome=10.2.0.9\", found `{text}`"
-        )
-        .into());
+        )));
     }
     Ok(sites)
 }
@@ -74,11 +74,10 @@ pub fn tickets(text: &str) -> Result<Vec<String>, Error> {
     let mut tickets: Vec<String> = Vec::new();
     for word in split_list(text) {
         if !is_ticket(word) {
-            return Err(format!(
+            return Err(Error::Refused(format!(
                 "expected the name of a ticket (letters, digits and dashes, 63 at most), found \
                  `{word}`"
-            )
-            .into());
+            )));
         }
         if !tickets.iter().any(|known| known == word) {
             tickets.push(word.to_owned());
@@ -140,7 +139,8 @@ impl Members {
     /// Parses `booth.conf`. It must list at least one site.
     pub fn parse(conf: &[u8]) -> Result<Members, Error> {
         let text = std::str::from_utf8(conf)
-            .map_err(|_| "its booth.conf is not valid UTF-8; correct the file there".to_owned())?;
+            .map_err(|_| "its booth.conf is not valid UTF-8; correct the file there".to_owned())
+            .map_err(Error::refused)?;
         let mut members = Members::default();
         for line in text.lines() {
             let Some((name, value)) = line.split_once('=') else { continue };
@@ -153,9 +153,10 @@ impl Members {
             }
         }
         if members.sites.is_empty() {
-            return Err("its booth.conf lists no site; create the file there with `crm cluster \
-                        geo_init`"
-                .into());
+            return Err(Error::refused(
+                "its booth.conf lists no site; create the file there with `crm cluster \
+                        geo_init`",
+            ));
         }
         Ok(members)
     }
@@ -163,15 +164,13 @@ impl Members {
     /// Checks that the file either uses no key, or an existing key at the default path.
     pub fn check_key(&self, has_key: bool) -> Result<(), Error> {
         match &self.key {
-            Some(path) if *path != *KEY => Err(format!(
+            Some(path) if *path != *KEY => Err(Error::Refused(format!(
                 "its booth.conf uses the key file {path} instead of {KEY}: copy both files manually"
-            )
-            .into()),
-            Some(_) if !has_key => Err(format!(
+            ))),
+            Some(_) if !has_key => Err(Error::Refused(format!(
                 "its booth.conf refers to {KEY}, which does not exist; restore the key there, or \
                  repeat `crm cluster geo_init`"
-            )
-            .into()),
+            ))),
             _ => Ok(()),
         }
     }
@@ -180,14 +179,13 @@ impl Members {
         if contains_address(&self.sites, site.address) {
             return Ok(());
         }
-        Err(format!(
+        Err(Error::Refused(format!(
             "its booth.conf has no site {} ({}), only {}. Use the same -s list as with `crm \
              cluster geo_init`",
             site.address,
             site.name,
             self.sites.join(", ")
-        )
-        .into())
+        )))
     }
 
     /// Checks that one of these addresses is listed as an arbitrator.
@@ -197,17 +195,17 @@ impl Members {
         }
         let own: Vec<String> = own.iter().map(ToString::to_string).collect();
         Err(match &self.arbitrators[..] {
-            [] => "its booth.conf lists no arbitrator: repeat `crm cluster geo_init` there, with \
-                   -a IP"
-                .into(),
-            all => format!(
+            [] => Error::refused(
+                "its booth.conf lists no arbitrator: repeat `crm cluster geo_init` there, with \
+                   -a IP",
+            ),
+            all => Error::Refused(format!(
                 "its booth.conf lists the arbitrator {}, but this host's addresses are {}. Run \
                  this command on the arbitrator, or repeat `crm cluster geo_init` with -a and one \
                  of these addresses",
                 all.join(", "),
                 own.join(", ")
-            )
-            .into(),
+            )),
         })
     }
 }

@@ -305,7 +305,7 @@ fn print_removal(progress: Progress<'_>) {
 fn witness_request(args: &Args) -> Result<witness::Request, Error> {
     let code = match (args.no_tls, args.rest()) {
         (true, []) => None,
-        (true, _) => return Err("a code needs TLS; omit --no-tls".into()),
+        (true, _) => return Err(Error::refused("a code needs TLS; omit --no-tls")),
         (false, []) => Some(ask_code()),
         (false, words) => Some(words.concat()),
     };
@@ -430,7 +430,7 @@ fn review_findings(findings: &[Problem], yes: bool) -> Result<(), Error> {
         print!("{}", finding::text(findings, false));
     }
     match worst {
-        Some(Severity::Error) => Err(create::preflight_error(findings).into()),
+        Some(Severity::Error) => Err(Error::refused(create::preflight_error(findings))),
         Some(Severity::Warning) if !yes => confirm("Continue despite the warnings"),
         _ => Ok(()),
     }
@@ -438,15 +438,14 @@ fn review_findings(findings: &[Problem], yes: bool) -> Result<(), Error> {
 
 fn confirm(question: &str) -> Result<(), Error> {
     if !std::io::stdin().is_terminal() {
-        return Err(
+        return Err(Error::refused(
             "cannot ask for confirmation without a terminal; nothing was changed. Add --yes to \
-             continue"
-                .into(),
-        );
+             continue",
+        ));
     }
     match ask(&format!("{question} (y/n)? ")).to_ascii_lowercase().as_str() {
         "y" | "yes" => Ok(()),
-        _ => Err("nothing was changed".into()),
+        _ => Err(Error::refused("nothing was changed")),
     }
 }
 
@@ -521,7 +520,7 @@ fn create_cluster(name: &str, args: &Args) -> Result<(), Error> {
     println!("token timeout: {timeout_ms} ms; not measured yet, `quorate doctor` checks it later");
     print_token_advice();
     println!("the cluster {name} runs, with this machine as its first node\n");
-    print_join_command(&create::new_code()?);
+    print_join_command(&create::new_code().map_err(Error::after_change)?);
     Ok(())
 }
 
@@ -547,7 +546,7 @@ fn create_imported(name: &str, folder: &str, args: &Args) -> Result<(), Error> {
     if !imported.others.is_empty() {
         println!("{} can join now.", imported.others.join(" and "));
     }
-    print_join_command(&create::new_code()?);
+    print_join_command(&create::new_code().map_err(Error::after_change)?);
     if let Some(file) = later {
         println!(
             "After all nodes have joined, load their settings:\n\n    crm configure load update \

@@ -73,10 +73,10 @@ pub fn draft(request: &CreateOptions) -> Result<Draft, LayoutError> {
 /// # Errors
 /// The temporary folder is not writable, or Proxmox VE manages the cluster.
 pub fn preflight(conf: &str) -> Result<Vec<Problem>, Error> {
-    corosync_conf::proxmox::check_change(None)?;
+    corosync_conf::proxmox::check_change(None).map_err(Error::refused)?;
     let mut found = host_findings();
     let file = temp_file(&std::env::temp_dir(), "corosync.conf", conf.as_bytes())
-        .map_err(|error| format!("{}: {error}", std::env::temp_dir().display()))?;
+        .map_err(|error| Error::Refused(format!("{}: {error}", std::env::temp_dir().display())))?;
     found.extend(doctor::machine(file.path()));
     Ok(found)
 }
@@ -124,11 +124,11 @@ fn files(draft: &Draft) -> Result<Files, Error> {
     };
     let remote_key = match remote_key::of_administrator(REMOTE_KEY.path()) {
         Some(key) => key,
-        None => random(remote_key::SIZE)?,
+        None => random(remote_key::SIZE).map_err(Error::refused)?,
     };
     let files = Files {
         conf: draft.conf.as_bytes().to_vec(),
-        ring_key: random(key::SIZE)?,
+        ring_key: random(key::SIZE).map_err(Error::refused)?,
         remote_key: Some(remote_key),
         sbd: draft.sbd.clone(),
         ..Files::default()
@@ -171,39 +171,39 @@ fn wait_for_join(lock: &Path, pending: &Path, limit: Duration) -> Result<JoinLoc
         }
     };
     let taken = programs::wait::until(limit, Duration::from_secs(1), attempt).map_err(|name| {
-        format!(
+        Error::Refused(format!(
             "cannot create a join code while {name} is joining. Wait until it has joined; it then \
              prints the next code"
-        )
+        ))
     })?;
-    Ok(taken
-        .map_err(|error| format!("cannot lock {}: {error}; run this as root", lock.display()))?)
+    taken.map_err(|error| {
+        Error::Refused(format!("cannot lock {}: {error}; run this as root", lock.display()))
+    })
 }
 
 /// Restarts the join server and returns its join code. This invalidates earlier codes. It waits
 /// while a host is joining through this node.
 pub fn new_code() -> Result<String, Error> {
     if !units::is_active("corosync.service") {
-        return Err(
+        return Err(Error::refused(
             "cannot create a join code: corosync is not running on this host. Start the cluster \
-             with `systemctl start pacemaker`, or create one with `quorate cluster create NAME`"
-                .into(),
-        );
+             with `systemctl start pacemaker`, or create one with `quorate cluster create NAME`",
+        ));
     }
     let _lock = wait_for_join(&join_lock::path(), PENDING_FILE.path(), QUEUE_TIMEOUT)?;
     units::systemctl(&["stop", units::JOIN])?;
     TcpListener::bind(("0.0.0.0", PORT)).map_err(|error| {
-        format!(
+        Error::PartlyDone(format!(
             "the join server cannot listen on TCP port {PORT}: {error}. Stop the program that `ss \
              -tlnp` shows on that port, then run `quorate cluster code`"
-        )
+        ))
     })?;
     if !units::is_active(units::MEMBER) {
         units::systemctl(&["enable", "--now", "--quiet", units::MEMBER])?;
     }
     units::systemctl(&["start", units::JOIN])?;
-    let code =
-        std::fs::read_to_string(&CODE_FILE).map_err(|error| format!("{CODE_FILE}: {error}"))?;
+    let code = std::fs::read_to_string(&CODE_FILE)
+        .map_err(|error| Error::PartlyDone(format!("{CODE_FILE}: {error}")))?;
     // The join server has the secret in memory; do not leave it on disk.
     let _ = std::fs::remove_file(&CODE_FILE);
     Ok(code)

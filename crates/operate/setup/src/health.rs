@@ -16,7 +16,8 @@ const REPLY_TIMEOUT: Duration = Duration::from_secs(180);
 
 /// The report of each other node in `corosync.conf`, or why it has none.
 pub fn of_other_nodes() -> Result<Vec<(String, Result<Report, Error>)>, Error> {
-    let (mut others, own) = (nodes::from_conf(&file::read()?)?, machine::node_name());
+    let (mut others, own) =
+        (nodes::from_conf(&file::read().map_err(Error::refused)?)?, machine::node_name());
     others.retain(|it| it.name != own);
     let asked = Cluster::connect().and_then(|mut cluster| {
         others.retain(|it| *it != cluster.own());

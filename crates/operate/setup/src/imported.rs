@@ -60,28 +60,36 @@ pub fn local_node(conf: &[u8]) -> Result<String, Error> {
 /// A file is missing, this host is not in the nodelist, or the definitions do not load.
 pub fn imported(folder: &Path, request: &CreateOptions) -> Result<Imported, Error> {
     let path = folder.join("corosync.conf");
-    let conf = read(&path)?;
-    let definitions = read(&folder.join("cluster.crm"))?;
+    let conf = read(&path).map_err(Error::refused)?;
+    let definitions = read(&folder.join("cluster.crm")).map_err(Error::refused)?;
     let refuse = |reason: Error| format!("{}: {reason}", path.display());
     let name = machine::name();
-    let (conf, others) = only_own_node(&conf).map_err(refuse)?;
-    let links = machine::links(&request.links, request.v6).map_err(|error| error.to_string())?;
+    let (conf, others) = only_own_node(&conf).map_err(refuse).map_err(Error::refused)?;
+    let links = machine::links(&request.links, request.v6)
+        .map_err(|error| error.to_string())
+        .map_err(Error::refused)?;
     let (conf, links): (Vec<u8>, Vec<(IpAddr, String)>) =
-        layout::with_own_addresses(&conf, &links, !request.links.is_empty()).map_err(refuse)?;
+        layout::with_own_addresses(&conf, &links, !request.links.is_empty())
+            .map_err(refuse)
+            .map_err(Error::refused)?;
     let conf = if request.cluster.is_empty() {
         conf
     } else {
-        layout::renamed(&conf, &request.cluster).map_err(|error| error.to_string())?
+        layout::renamed(&conf, &request.cluster)
+            .map_err(|error| error.to_string())
+            .map_err(Error::refused)?
     };
-    let conf = String::from_utf8(conf).map_err(|_| refuse("not valid UTF-8".into()))?;
+    let conf = String::from_utf8(conf)
+        .map_err(|_| refuse(Error::refused("not valid UTF-8")))
+        .map_err(Error::refused)?;
     let definitions = String::from_utf8_lossy(&definitions);
     try_loading(&definitions).map_err(|reason| {
-        format!(
+        Error::Refused(format!(
             "nothing was changed: {} does not load: {reason}. `quorate import --check {}` names \
              the lines to correct",
             folder.join("cluster.crm").display(),
             folder.display()
-        )
+        ))
     })?;
     let (initial, deferred) = split(&definitions, &name);
     let draft = Draft { conf, links, sbd: None };
@@ -177,15 +185,16 @@ impl Imported {
                 file.display()
             )
         };
-        load(&self.initial, None).map_err(failed)?;
+        load(&self.initial, None).map_err(failed).map_err(Error::PartlyDone)?;
         if self.deferred.trim().is_empty() {
             return Ok(None);
         }
         let path = self.folder.join(DEFERRED_FILE);
         let mut options = std::fs::OpenOptions::new();
         let file = options.write(true).create(true).truncate(true).mode(0o600).open(&path);
-        file.and_then(|mut file| file.write_all(self.deferred.as_bytes()))
-            .map_err(|error| format!("cannot write {}: {error}", path.display()))?;
+        file.and_then(|mut file| file.write_all(self.deferred.as_bytes())).map_err(|error| {
+            Error::PartlyDone(format!("cannot write {}: {error}", path.display()))
+        })?;
         Ok(Some(path))
     }
 }

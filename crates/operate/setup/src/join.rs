@@ -73,16 +73,19 @@ impl Connection {
         let mut reason =
             format!("{host} cannot be resolved; specify the node's IP address instead");
         let mut is_refused = false;
-        for address in
-            found.map_err(|error| format!("cannot resolve {host}: {error}; use its IP address"))?
-        {
+        for address in found.map_err(|error| {
+            Error::Refused(format!("cannot resolve {host}: {error}; use its IP address"))
+        })? {
             match TcpStream::connect_timeout(&address, CONNECT_TIMEOUT) {
                 Ok(socket) => {
                     let describe = |error: std::io::Error| format!("{host}: {error}");
-                    socket.set_read_timeout(Some(REPLY_TIMEOUT)).map_err(describe)?;
+                    socket
+                        .set_read_timeout(Some(REPLY_TIMEOUT))
+                        .map_err(describe)
+                        .map_err(Error::refused)?;
                     let config = tls::client(code.fingerprint).map_err(Error::refused)?;
                     let connection = ClientConnection::new(config, tls::name())
-                        .map_err(|error| format!("{host}: {error}"))?;
+                        .map_err(|error| Error::Refused(format!("{host}: {error}")))?;
                     let stream = StreamOwned::new(connection, socket);
                     return Ok(Ok(Connection { stream, host: host.to_owned() }));
                 }
@@ -96,7 +99,7 @@ impl Connection {
                 }
             }
         }
-        if is_refused { Ok(Err(CallError::NoServer(reason))) } else { Err(reason.into()) }
+        if is_refused { Ok(Err(CallError::NoServer(reason))) } else { Err(Error::refused(reason)) }
     }
 
     fn call(&mut self, request: &Request) -> Result<Reply, CallError> {
@@ -243,7 +246,7 @@ fn join_with(
             Ok(Reply::Refused(after)) => after,
             Ok(_) | Err(_) => "the cluster will remove this host automatically".to_owned(),
         };
-        return Err(format!("{reason}; {after}").into());
+        return Err(Error::PartlyDone(format!("{reason}; {after}")));
     }
     let reply = conn.call(&Request::Online);
     if !matches!(reply, Ok(Reply::Refused(_)))
@@ -263,9 +266,9 @@ fn join_with(
         other => {
             let reason = unexpected(host, &other);
             if role == Role::Remote {
-                remote::stop().map_err(|error| format!("{reason}; {error}"))?;
+                remote::stop().map_err(|error| Error::PartlyDone(format!("{reason}; {error}")))?;
             }
-            Err(reason.into())
+            Err(Error::PartlyDone(reason))
         }
     }
 }
@@ -313,7 +316,9 @@ fn request_admission(
             if let Err(reason) = check(role, &files) {
                 // Report the local error regardless of the reply.
                 let _ = conn.call(&Request::Decline(reason.to_string()));
-                return Err(format!("this host cannot join that cluster: {reason}").into());
+                return Err(Error::Refused(format!(
+                    "this host cannot join that cluster: {reason}"
+                )));
             }
             reply = match conn.call(&Request::Ready)? {
                 Reply::Start => return Ok((conn, files)),
@@ -358,9 +363,9 @@ fn while_busy<T>(
 fn check(role: Role, files: &Files) -> Result<(), Error> {
     match role {
         Role::Node => machine::check(files).and_then(|()| qdevice::check_join(files)),
-        Role::Remote if files.remote_key.is_none() => {
-            Err("it sent no Pacemaker Remote key; check /etc/pacemaker/authkey on its nodes".into())
-        }
+        Role::Remote if files.remote_key.is_none() => Err(Error::refused(
+            "it sent no Pacemaker Remote key; check /etc/pacemaker/authkey on its nodes",
+        )),
         Role::Remote => remote::check(),
     }
 }

@@ -69,10 +69,10 @@ struct JoinListener {
 pub(crate) fn run() -> Result<(), Error> {
     let (config, fingerprint) = tls::server().map_err(Error::refused)?;
     let listener = base::listen::everywhere(PORT).map_err(|error| {
-        format!(
+        Error::Refused(format!(
             "cannot listen on TCP port {PORT}: {error}. Stop the program that `ss -tlnp` shows on \
              that port, then run `quorate cluster code`"
-        )
+        ))
     })?;
     let mut join_listener = JoinListener {
         server: JoinServer::default(),
@@ -86,7 +86,8 @@ pub(crate) fn run() -> Result<(), Error> {
         replies: BTreeMap::new(),
     };
     let code = join_listener.new_code()?;
-    write_code(&code.to_string()).map_err(|error| format!("{CODE_FILE}: {error}"))?;
+    write_code(&code.to_string())
+        .map_err(|error| Error::Refused(format!("{CODE_FILE}: {error}")))?;
     let (events, receiver) = channel();
     std::thread::spawn(move || accept(&listener, &config, &events));
     base::systemd::notify_ready();
@@ -163,10 +164,13 @@ impl JoinListener {
 
     fn new_code(&mut self) -> Result<JoinCode, Error> {
         let mut random = [0; 8];
-        SystemRandom::new().fill(&mut random).map_err(|_| {
-            "cannot generate a join code: the kernel returned no random data. Check that \
+        SystemRandom::new()
+            .fill(&mut random)
+            .map_err(|_| {
+                "cannot generate a join code: the kernel returned no random data. Check that \
              getrandom(2) is permitted"
-        })?;
+            })
+            .map_err(Error::refused)?;
         let secret = Secret::new(random);
         self.feed(Input::NewCode(secret));
         Ok(JoinCode { fingerprint: self.fingerprint, secret })
@@ -195,11 +199,10 @@ impl JoinListener {
                 }
                 Err(RecvTimeoutError::Timeout) => {}
                 Err(RecvTimeoutError::Disconnected) => {
-                    return Err(
+                    return Err(Error::unknown(
                         "the join server stopped because its listener thread exited. This is a \
-                         bug; please report it. `quorate cluster code` starts the server again"
-                            .into(),
-                    );
+                         bug; please report it. `quorate cluster code` starts the server again",
+                    ));
                 }
             }
             let is_expired = |since: &Instant| since.elapsed() > HANDSHAKE_TIMEOUT;
@@ -308,7 +311,7 @@ impl JoinListener {
                 Output::Welcome(conn) => {
                     // The next host waits meanwhile, so its actions do not count as these.
                     let report = self.follower.take().map(Follower::finish);
-                    let next = self.new_code()?.to_string();
+                    let next = self.new_code().map_err(Error::after_change)?.to_string();
                     self.reply(conn, Reply::Welcome { next, report });
                 }
                 Output::Log(text) => eprintln!("{}", base::text::escape_for_terminal(&text)),
@@ -332,16 +335,15 @@ fn plan(joiner: &JoinRequest, role: Role, from: IpAddr) -> Result<Plan, Rejectio
 fn plan_node(joiner: &JoinRequest, from: IpAddr) -> Result<Plan, Error> {
     let files = machine::files()?;
     if files.qdevice.is_some() && !joiner.sets_up_qdevice {
-        return Err(
+        return Err(Error::refused(
             "the cluster uses corosync-qdevice, which the joining host's release does not \
-                    set up. Update Quorate there; nothing was changed"
-                .into(),
-        );
+                    set up. Update Quorate there; nothing was changed",
+        ));
     }
     let addresses: Vec<Address> = machine::addresses().iter().map(Address::from).collect();
     let resolve = |name: &str| Machine.resolve(name).first().copied();
     let here = layout::LocalNode { addresses: &addresses, resolve: &resolve };
-    let old = file::read()?;
+    let old = file::read().map_err(Error::refused)?;
     let conf = layout::with_node(&old, &here, joiner, from).map_err(Error::refused)?;
     Ok(Plan { old, files: Files { conf, ..files }, reaction: Vec::new() })
 }

@@ -333,11 +333,11 @@ pub fn only_own_node(
     };
     let names: Vec<String> = nodes.iter().map(name_of).collect();
     let own = by_name.or_else(by_address).ok_or_else(|| {
-        format!(
+        Error::Refused(format!(
             "this host, {name}, is not one of the imported nodes ({}). Repeat the import with the \
              real host names, or correct the names in corosync.conf and cluster.crm",
             names.join(", ")
-        )
+        ))
     })?;
     let others: Vec<String> =
         names.into_iter().enumerate().filter(|(at, _)| *at != own).map(|(_, name)| name).collect();
@@ -359,8 +359,11 @@ pub fn with_own_addresses(
     chosen: bool,
 ) -> Result<(Vec<u8>, Vec<(IpAddr, String)>), Error> {
     let mut conf = Conf::parse(conf).map_err(Error::refused)?;
-    let node =
-        conf.nodes().into_iter().next().ok_or("the nodelist is empty; add this host to it")?;
+    let node = conf
+        .nodes()
+        .into_iter()
+        .next()
+        .ok_or_else(|| Error::refused("the nodelist is empty; add this host to it"))?;
     let mut found = Vec::new();
     for (at, (link, word)) in node.addresses.iter().enumerate() {
         let known = word.parse::<IpAddr>().ok().filter(|_| !chosen);
@@ -371,7 +374,9 @@ pub fn with_own_addresses(
             continue;
         }
         let own = links.get(at).ok_or_else(|| {
-            format!("this host has no address for link {link}; specify one per link with --link")
+            Error::Refused(format!(
+                "this host has no address for link {link}; specify one per link with --link"
+            ))
         })?;
         conf.set(&format!("nodelist.node.ring{link}_addr"), &own.ip.to_string())
             .map_err(Error::refused)?;

@@ -40,7 +40,7 @@ pub enum Change {
 }
 
 fn parse(text: &[u8]) -> Result<Conf, Error> {
-    Conf::parse(text).map_err(|error| format!("{}: {error}", file::PATH)).map_err(Error::Refused)
+    Conf::parse(text).map_err(|error| Error::Refused(format!("{}: {error}", file::PATH)))
 }
 
 /// The links of a file, by number.
@@ -48,9 +48,9 @@ pub fn list(text: &[u8]) -> Result<Vec<(u8, Settings)>, Error> {
     let conf = parse(text)?;
     let transport = conf.get("totem.transport").ok().and_then(|mut all| all.pop());
     if let Some(other) = transport.filter(|it| it != "knet") {
-        return Err(
-            format!("only the transport knet has links, and this cluster uses {other}").into()
-        );
+        return Err(Error::Refused(format!(
+            "only the transport knet has links, and this cluster uses {other}"
+        )));
     }
     let nodes = conf.nodes();
     let settings = |link: u8| {
@@ -68,37 +68,52 @@ fn with_settings(old: &[u8], link: u8, settings: &Settings) -> Result<Vec<u8>, E
     let names = Vec::from_iter(conf.nodes().into_iter().map(|it| it.name.unwrap_or_default()));
     let explain = |error: EditError| error.to_string();
     if names.iter().any(String::is_empty) {
-        return Err(format!("a node in {} has no `name`; add one for each node", file::PATH).into());
+        return Err(Error::Refused(format!(
+            "a node in {} has no `name`; add one for each node",
+            file::PATH
+        )));
     }
     for (name, address) in &settings.addresses {
         let node = names.iter().position(|it| it == name).ok_or_else(|| {
-            format!("the cluster has no node `{name}`; its nodes are {}", names.join(", "))
+            Error::Refused(format!(
+                "the cluster has no node `{name}`; its nodes are {}",
+                names.join(", ")
+            ))
         })?;
-        let ip: IpAddr =
-            address.parse().map_err(|_| format!("`{address}` is not an IP address"))?;
-        conf.set_address(node, link, &ip.to_string()).map_err(explain)?;
+        let ip: IpAddr = address
+            .parse()
+            .map_err(|_| Error::Refused(format!("`{address}` is not an IP address")))?;
+        conf.set_address(node, link, &ip.to_string()).map_err(explain).map_err(Error::refused)?;
     }
     let all = Vec::from_iter(conf.nodes().into_iter().flat_map(|node| node.addresses));
     for (_, address) in &settings.addresses {
         if all.iter().filter(|(_, it)| it.parse::<IpAddr>() == address.parse()).count() > 1 {
-            return Err(format!("{address} would be used twice; choose another address").into());
+            return Err(Error::Refused(format!(
+                "{address} would be used twice; choose another address"
+            )));
         }
     }
     for (name, node) in names.iter().zip(conf.nodes()) {
         if !node.addresses.iter().any(|(number, _)| *number == link) {
-            return Err(format!("a link needs an address for each node; add {name}=ADDRESS").into());
+            return Err(Error::Refused(format!(
+                "a link needs an address for each node; add {name}=ADDRESS"
+            )));
         }
     }
     let known = [&SOCKET_OPTIONS[..], &OTHER_OPTIONS].concat();
     for (key, value) in &settings.options {
         if !known.contains(&key.as_str()) {
-            return Err(format!("unknown option `{key}`; expected {}", known.join(", ")).into());
+            return Err(Error::Refused(format!(
+                "unknown option `{key}`; expected {}",
+                known.join(", ")
+            )));
         }
         match value.as_str() {
             "" => conf.remove_link_option(link, key),
             value => conf.set_link_option(link, key, value),
         }
-        .map_err(explain)?;
+        .map_err(explain)
+        .map_err(Error::refused)?;
     }
     Ok(conf.text())
 }
@@ -123,7 +138,9 @@ fn replace_only_link(old: &[u8], new: Vec<u8>, link: u8) -> Result<Vec<LinkEdit>
         let port = (corosync_conf::knet::PORT + u16::from(*other)).to_string();
         *other != link && before.options.iter().chain(&after.options).all(|(_, it)| *it != port)
     };
-    let second = (0..LINKS_MAX as u8).find(is_free).ok_or("no link number is free")?;
+    let second = (0..LINKS_MAX as u8)
+        .find(is_free)
+        .ok_or_else(|| Error::refused("no link number is free"))?;
     let with_second = |conf: &[u8]| {
         let mut conf = parse(conf)?;
         for (node, (_, address)) in after.addresses.iter().enumerate() {
@@ -158,18 +175,24 @@ fn plan(
         )),
     };
     let removal = |link| {
-        Ok::<_, Error>(LinkEdit::Remove { relies_on: other_than(link)?, conf: without(old, link)? })
+        Ok::<_, Error>(LinkEdit::Remove {
+            relies_on: other_than(link).map_err(Error::refused)?,
+            conf: without(old, link)?,
+        })
     };
     match *change {
         Change::Add(ref settings) => {
             let link = (0..LINKS_MAX as u8).find(|link| !links.contains(link));
-            let link = link.ok_or(format!("knet supports {LINKS_MAX} links; remove one first"))?;
+            let link = link
+                .ok_or(format!("knet supports {LINKS_MAX} links; remove one first"))
+                .map_err(Error::refused)?;
             let conf = with_settings(old, link, settings)?;
             Ok((link, vec![LinkEdit::Add { link, conf, relies_on: other_than(link).ok() }]))
         }
         Change::Update(link, _) | Change::Remove(link) if !links.contains(&link) => {
-            Err(format!("the cluster has no link {link}; `crm corosync link show` lists them")
-                .into())
+            Err(Error::Refused(format!(
+                "the cluster has no link {link}; `crm corosync link show` lists them"
+            )))
         }
         Change::Remove(link) => Ok((link, vec![removal(link)?])),
         Change::Update(link, ref settings) => {
@@ -197,7 +220,7 @@ pub fn apply(change: &Change) -> Result<String, Error> {
     };
     member::wait_for_other_job(&jobs::printer(&|_| {}))?;
     // A mistake is reported even if corosync does not run.
-    let (mut link, _) = plan(&file::read()?, change, &|_| true)?;
+    let (mut link, _) = plan(&file::read().map_err(Error::refused)?, change, &|_| true)?;
     jobs::run(|cluster| {
         cluster.require(&cluster.nodes)?;
         let edits;

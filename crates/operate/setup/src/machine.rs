@@ -119,11 +119,11 @@ fn make_log_folder(conf: &[u8]) -> Result<(), Error> {
     for file in logs.into_iter().flatten() {
         if let Some(folder) = Path::new(&file).parent().filter(|folder| folder.is_absolute()) {
             fs::create_dir_all(folder).map_err(|error| {
-                format!(
+                Error::Refused(format!(
                     "cannot create corosync's log folder {}: {}",
                     folder.display(),
                     with_remedy(&error)
-                )
+                ))
             })?;
         }
     }
@@ -132,10 +132,12 @@ fn make_log_folder(conf: &[u8]) -> Result<(), Error> {
 
 /// Checks that corosync would start on this host with these files.
 pub(crate) fn check(files: &Files) -> Result<(), Error> {
-    proxmox::check_change(Some(&files.conf))?;
+    proxmox::check_change(Some(&files.conf)).map_err(Error::refused)?;
     make_log_folder(&files.conf)?;
     if files.sbd.is_some() && !sbd::local::is_installed() {
-        return Err("the cluster uses sbd, which is not installed: install the package sbd".into());
+        return Err(Error::refused(
+            "the cluster uses sbd, which is not installed: install the package sbd",
+        ));
     }
     let mut parsed = parse::Parsed::default();
     parse::parse(&file::PATH, &files.conf, &Machine, &mut parsed).map_err(Error::refused)?;
@@ -145,8 +147,7 @@ pub(crate) fn check(files: &Files) -> Result<(), Error> {
 
 fn read(path: &str) -> Result<Vec<u8>, Error> {
     fs::read(path)
-        .map_err(|error| format!("cannot read {path}: {}", with_remedy(&error)))
-        .map_err(Error::Refused)
+        .map_err(|error| Error::Refused(format!("cannot read {path}: {}", with_remedy(&error))))
 }
 
 /// A remote node only needs the Pacemaker Remote key.
@@ -162,7 +163,7 @@ pub(crate) fn files() -> Result<Files, Error> {
     let sbd = runs_sbd.then(|| read(&sbd::settings_path())).transpose()?;
     // An older release would keep this node's name.
     let sbd = sbd.map(|text| sbd::with_node(&text, None));
-    let conf = file::read()?;
+    let conf = file::read().map_err(Error::refused)?;
     let path = key::path_in(&conf);
     // An unencrypted ring has no key.
     let ring_key = if Path::new(&path).exists() { read(&path)? } else { Vec::new() };
@@ -176,11 +177,13 @@ pub(crate) fn files() -> Result<Files, Error> {
 
 fn back_up_cib() -> Result<CibBackup, Error> {
     let dir = cib::store::DIRECTORY.path();
-    CibBackup::move_aside(dir)
-        .map_err(|error| {
-            format!("cannot back up the CIB folder {}: {}", dir.display(), with_remedy(&error))
-        })
-        .map_err(Error::Refused)
+    CibBackup::move_aside(dir).map_err(|error| {
+        Error::Refused(format!(
+            "cannot back up the CIB folder {}: {}",
+            dir.display(),
+            with_remedy(&error)
+        ))
+    })
 }
 
 fn stage(files: &Files) -> Result<FileTransaction, Error> {
@@ -236,7 +239,7 @@ fn enable_sbd(files: &Files) -> Result<(), Error> {
 
 /// Starts the node from the files on disk, with an empty CIB.
 pub(crate) fn start() -> Result<(), Error> {
-    let conf = file::read()?;
+    let conf = file::read().map_err(Error::refused)?;
     start_services(&conf, &|| false)?.commit();
     Ok(())
 }
@@ -244,7 +247,7 @@ pub(crate) fn start() -> Result<(), Error> {
 /// Backs up the old CIB, starts all services and waits until the node is online.
 fn start_services(conf: &[u8], is_interrupted: &dyn Fn() -> bool) -> Result<CibBackup, Error> {
     member::daemon::forget_jobs()?;
-    let backup = back_up_cib()?;
+    let backup = back_up_cib().map_err(Error::after_change)?;
     let Err(reason) = units::start().and_then(|()| wait_until_online(conf, is_interrupted)) else {
         return Ok(backup);
     };
@@ -264,12 +267,12 @@ pub(crate) fn become_node(files: &Files) -> Result<(), Error> {
 }
 
 fn try_to_become_node(files: &Files, is_interrupted: &dyn Fn() -> bool) -> Result<(), Error> {
-    let _marker = Marker::write()?;
+    let _marker = Marker::write().map_err(Error::refused)?;
     let change = stage(files)?;
     let was_running = units::is_active("pacemaker.service");
     units::systemctl(&["stop", "pacemaker.service"])?;
     units::systemctl(&["stop", "corosync.service"])?;
-    let change = change.apply()?;
+    let change = change.apply().map_err(Error::after_change)?;
     match enable_sbd(files).and_then(|()| start_services(&files.conf, is_interrupted)) {
         Ok(backup) => {
             backup.commit();
@@ -295,14 +298,14 @@ pub(crate) fn wait_until_online(
     is_interrupted: &dyn Fn() -> bool,
 ) -> Result<(), Error> {
     let own = name_in(conf);
-    let has_others = member::nodes::from_conf(conf)?.len() > 1;
+    let has_others = member::nodes::from_conf(conf).map_err(Error::after_change)?.len() > 1;
     let is_online =
         |view: &status::View| view.has_joined(&own) && (!has_others || view.count_online() > 1);
     let seconds = START_TIMEOUT.as_secs();
     programs::wait::until(START_TIMEOUT, Duration::from_millis(250), || {
         match admin::query::cluster_state(&CibLocation::from_environment(), TOOL) {
             Ok(view) if is_online(&view) => Break(Ok(())),
-            _ if is_interrupted() => Break(Err("interrupted before this node was online".into())),
+            _ if is_interrupted() => Break(Err("interrupted before this node was online".to_owned())),
             Ok(_) if has_others => Continue(format!(
                 "{own} does not see the other nodes after {seconds} s. Check that UDP port 5405 \
                  (5406 for the second link, and so on) is open on all nodes"
@@ -315,7 +318,7 @@ pub(crate) fn wait_until_online(
                  -u pacemaker`"
             )),
         }
-    })?
+    }).flatten().map_err(Error::Unknown)
 }
 
 pub(crate) fn remove_file(path: &str) -> Result<(), Error> {
@@ -339,7 +342,7 @@ pub(crate) fn leave() -> Result<(), Error> {
 
 /// The first half of [`leave`].
 pub(crate) fn stop() -> Result<(), Error> {
-    proxmox::check_change(None)?;
+    proxmox::check_change(None).map_err(Error::refused)?;
     units::stop()
 }
 
@@ -349,7 +352,7 @@ pub(crate) fn erase() -> Result<(), Error> {
         remove_file(&base::paths::SBD_UNIT_ADDITION)?;
         units::systemctl(&["disable", "--quiet", sbd::UNIT])?;
     }
-    let backup = back_up_cib()?;
+    let backup = back_up_cib().map_err(Error::after_change)?;
     backup.commit();
     let key = key::path_in(&file::read().unwrap_or_default());
     remove_file(&file::PATH)?;
@@ -376,11 +379,10 @@ pub(crate) fn clear_unfinished() -> Result<bool, Error> {
 pub(crate) fn is_unfinished() -> Result<bool, Error> {
     match unfinished::current_state() {
         State::Absent => Ok(false),
-        State::Busy(pid) => Err(format!(
+        State::Busy(pid) => Err(Error::Refused(format!(
             "another `quorate cluster` command (process {pid}) is running on this host; wait \
              until it finishes"
-        )
-        .into()),
+        ))),
         State::Interrupted => Ok(true),
     }
 }

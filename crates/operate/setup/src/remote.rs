@@ -11,6 +11,7 @@ use member::files::FileTransaction;
 use pacemaker_client::remote::gnutls;
 use xml::Element;
 
+use crate::fence;
 use crate::machine::{self, TOOL};
 use crate::units;
 
@@ -21,13 +22,14 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(60);
 /// Adds the connection resource for a remote node and waits until the node is online. Removes the
 /// resource again on timeout.
 pub(crate) fn connect(name: &str, address: IpAddr) -> Result<(), Error> {
-    check()
-        .map_err(|error| format!("the cluster nodes need GnuTLS to connect to {name}: {error}"))?;
+    check().map_err(|error| {
+        Error::Refused(format!("the cluster nodes need GnuTLS to connect to {name}: {error}"))
+    })?;
     let mut source = CibLocation::local().open(TOOL, OpenMode::ReadWrite).map_err(|rc| {
-        format!(
+        Error::Refused(format!(
             "cannot connect to the cluster: {rc}; check `systemctl status pacemaker` on the node \
              that printed the join code"
-        )
+        ))
     })?;
     let mut read = || {
         source.document().map_err(|rc| {
@@ -37,9 +39,9 @@ pub(crate) fn connect(name: &str, address: IpAddr) -> Result<(), Error> {
             )
         })
     };
-    let before = read()?;
+    let before = read().map_err(Error::refused)?;
     let after = with_connection(&before, name, address)?;
-    change::commit(&mut source, &before, &after).map_err(Error::refused)?;
+    fence::commit(&mut source, &before, &after)?;
     let is_connected = || source.document().is_ok_and(|cib| is_online(&cib, name));
     if programs::wait::until_true(CONNECT_TIMEOUT, Duration::from_millis(500), is_connected) {
         return Ok(());
@@ -67,13 +69,13 @@ pub(crate) fn with_connection(
     name: &str,
     address: IpAddr,
 ) -> Result<Element, Error> {
-    conflict(cib, name).map_or(Ok(()), Err)?;
+    conflict(cib, name).map_or(Ok(()), Err).map_err(Error::refused)?;
     let state = status::View::new(cib.clone(), status::clock::now(), None).sched;
     if state.options.fencing && !state.have_fencing {
-        return Err(format!(
+        return Err(Error::Refused(format!(
             "the cluster has no fence device, so it starts no resource and cannot connect to {name}. \
              Run `quorate cluster add-fence` on a cluster node first"
-        ).into());
+        )));
     }
     let mut after = cib.clone();
     if let Some(resources) = after.at_mut(&["configuration", "resources"]) {

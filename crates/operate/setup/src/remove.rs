@@ -99,6 +99,7 @@ pub fn remove_nodes(
 ) -> Result<(), Error> {
     member::wait_for_other_job(&jobs::printer(&|_| {}))?;
     let mut remaining = find_all(words)?;
+    let named = remaining.len();
     while !remaining.is_empty() {
         let (mut removed, mut skipped) = (Vec::new(), Vec::new());
         jobs::run_with_notes(&|text| report(Progress::Warning(text)), |cluster| {
@@ -106,7 +107,8 @@ pub fn remove_nodes(
             (removed, skipped) =
                 steps(cluster, &remaining, force)?.into_iter().next().unwrap_or_default();
             job(cluster.start(), &leaving(cluster, &removed, force, report), &skipped)
-        })?;
+        })
+        .map_err(|error| if remaining.len() < named { error.after_change() } else { error })?;
         removed.iter().for_each(|it| report(Progress::Removed(&it.name)));
         if let Ok(view) = admin::query::cluster_state(&CibLocation::local(), machine::TOOL) {
             let notes = removed.iter().flat_map(|it| fence_device_notes(&view.cib, &it.name));
@@ -141,16 +143,17 @@ pub(crate) fn plan_removal(
 }
 
 fn find_all(words: &[String]) -> Result<Vec<Node>, Error> {
-    let conf = file::read()?;
+    let conf = file::read().map_err(Error::refused)?;
     words.iter().map(|word| find(&conf, word)).collect()
 }
 
 fn refuse_local(cluster: &Cluster, named: &[Node]) -> Result<(), Error> {
     let own = cluster.own();
     if named.contains(&own) {
-        return Err(
-            format!("{} is the local node; use `quorate cluster leave` instead", own.name).into()
-        );
+        return Err(Error::Refused(format!(
+            "{} is the local node; use `quorate cluster leave` instead",
+            own.name
+        )));
     }
     Ok(())
 }
@@ -223,7 +226,9 @@ fn find(conf: &[u8], word: &str) -> Result<Node, Error> {
     let others = nodes::from_conf(&layout::without_node(conf, word).map_err(Error::refused)?)?;
     let found = nodes::from_conf(conf)?.into_iter().find(|it| !others.contains(it));
     found.ok_or_else(|| {
-        format!("{word} is not a node of this cluster; `crm_node -l` lists the nodes").into()
+        Error::Refused(format!(
+            "{word} is not a node of this cluster; `crm_node -l` lists the nodes"
+        ))
     })
 }
 
@@ -241,18 +246,19 @@ fn steps(cluster: &Cluster, named: &[Node], force: bool) -> Result<Vec<Parts>, E
         && pacemaker_client::sbd::pid().is_some()
         && witness::fences_by_watchdog()?
     {
-        return Err(
+        return Err(Error::refused(
             "two nodes would remain, and a watchdog alone is not safe with two votes. Join \
              another node or run `quorate cluster add-witness` first. To accept the risk, run \
-             `quorate cluster remove --force`"
-                .into(),
-        );
+             `quorate cluster remove --force`",
+        ));
     }
     let select =
         |ids: &[NodeId]| Vec::from_iter(listed.iter().filter(|it| ids.contains(&it.id)).cloned());
     let running = Vec::from_iter(listed.iter().filter(|it| cluster.has_node(it)).map(|it| it.id));
     let is_quorate = Quorum::connect().and_then(|mut quorum| quorum.is_quorate()) == Ok(true);
-    let steps = Situation { listed, running: &running, is_quorate }.plan(&named, force)?;
+    let steps = Situation { listed, running: &running, is_quorate }
+        .plan(&named, force)
+        .map_err(Error::refused)?;
     cluster.require(&select(&running))?;
     // Without Pacemaker, no resource starts.
     if let Ok(watch) = Watch::open(&CibLocation::local())
@@ -299,9 +305,10 @@ fn job(start: Start, leaving: &Leaving, skipped: &[Node]) -> Result<Job, Error> 
 
 /// Removes a node that has asked for that in the protocol of earlier releases.
 pub(crate) fn on_request(name: &str) -> Result<(), Error> {
-    let node = find(&file::read()?, name)?;
-    remove_nodes(&[name.to_owned()], false, &|_| {})
-        .or_else(|error| member::report_failed_removal(&node, &error).and(Err(error)))
+    let node = find(&file::read().map_err(Error::refused)?, name)?;
+    remove_nodes(&[name.to_owned()], false, &|_| {}).or_else(|error| {
+        member::report_failed_removal(&node, &error).map_err(Error::unknown).and(Err(error))
+    })
 }
 
 /// How the local host leaves its cluster.
@@ -317,13 +324,13 @@ fn departure(force: bool) -> Result<Departure, Error> {
     if !force {
         crate::sbd::local::check_can_stop()?;
     }
-    proxmox::check_change(None)?;
+    proxmox::check_change(None).map_err(Error::refused)?;
     // A retired node has no corosync.conf, but may still have its CIB.
     let is_retired = has_left() && existing::conflict().is_some();
     if is_retired && (force || !units::is_active("corosync.service")) {
         return Ok(Departure::Alone);
     }
-    let nodes = nodes::from_conf(&file::read()?);
+    let nodes = nodes::from_conf(&file::read().map_err(Error::refused)?);
     if force || nodes?.len() < 2 {
         return Ok(Departure::Alone);
     }
@@ -387,10 +394,12 @@ fn leave_running_cluster() -> Result<(), Error> {
 
 fn other_node(cluster: &Cluster) -> Result<Node, Error> {
     let other = cluster.nodes.iter().find(|it| **it != cluster.own() && cluster.has_node(it));
-    Ok(other.cloned().ok_or(
-        "no other node is running. Start one, or run `quorate cluster leave --force` to leave \
+    other.cloned().ok_or_else(|| {
+        Error::refused(
+            "no other node is running. Start one, or run `quorate cluster leave --force` to leave \
          without notifying the others",
-    )?)
+        )
+    })
 }
 
 fn leave_job(cluster: &mut Cluster) -> Result<Job, Error> {

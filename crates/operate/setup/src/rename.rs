@@ -15,7 +15,7 @@ pub fn rename(name: &str) -> Result<(), Error> {
 
 fn job(name: &str) -> Result<impl Fn(&mut Cluster) -> Result<Job, Error>, Error> {
     let renamed = move |conf: &[u8]| layout::renamed(conf, name).map_err(Error::refused);
-    renamed(&corosync_conf::file::read()?)?;
+    renamed(&corosync_conf::file::read().map_err(Error::refused)?)?;
     let title = format!("rename the cluster to {name}");
     Ok(move |cluster: &mut Cluster| {
         Ok(recipes::change(&title, cluster.start(), renamed(&cluster.conf)?))
@@ -51,7 +51,7 @@ fn set_name(cib: &mut Element, name: &str) -> Result<(), Error> {
         .descendants()
         .any(|it| matches!(it.get("attribute"), Some("#cluster-name" | "#site-name")))
     {
-        return Err("rules depend on it, so a change could stop services".into());
+        return Err(Error::refused("rules depend on it, so a change could stop services"));
     }
     member::sbd::options::set_option(cib, [CLUSTER_NAME.name(); 2], Some(name));
     Ok(())

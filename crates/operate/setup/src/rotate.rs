@@ -23,9 +23,10 @@ fn encrypted(old: &[u8]) -> Result<(Vec<u8>, Ring), Error> {
     let mut conf = Conf::parse(old).map_err(Error::refused)?;
     let value = |name: &str| conf.get(&format!("totem.{name}")).ok()?.pop();
     if value("key").is_some() {
-        return Err("corosync.conf contains the key itself (`totem.key`); move it into the file \
-                    /etc/corosync/authkey on all nodes first"
-            .into());
+        return Err(Error::refused(
+            "corosync.conf contains the key itself (`totem.key`); move it into the file \
+                    /etc/corosync/authkey on all nodes first",
+        ));
     }
     if value("transport").is_some_and(|it| it != "knet") {
         return Ok((old.to_vec(), Ring::StaysClear));
@@ -44,7 +45,7 @@ fn encrypted(old: &[u8]) -> Result<(Vec<u8>, Ring), Error> {
 
 /// `confirm` can still cancel the change.
 pub(crate) fn rotate(confirm: impl FnOnce(Ring) -> Result<(), Error>) -> Result<Ring, Error> {
-    let (_, ring) = encrypted(&file::read()?)?;
+    let (_, ring) = encrypted(&file::read().map_err(Error::refused)?)?;
     confirm(ring)?;
     jobs::run(job).map(|()| ring)
 }
@@ -52,12 +53,12 @@ pub(crate) fn rotate(confirm: impl FnOnce(Ring) -> Result<(), Error>) -> Result<
 fn job(cluster: &mut Cluster) -> Result<Job, Error> {
     let mut key = vec![0; key::SIZE];
     let no_key = || "cannot generate a key: the kernel returned no random data".to_owned();
-    SystemRandom::new().fill(&mut key).map_err(|_| no_key())?;
+    SystemRandom::new().fill(&mut key).map_err(|_| no_key()).map_err(Error::refused)?;
     Ok(recipes::key(cluster.start(), encrypted(&cluster.conf)?.0, Secret(key)))
 }
 
 pub(crate) fn plan() -> Result<(Plan, Ring), Error> {
-    let (_, ring) = encrypted(&file::read()?)?;
+    let (_, ring) = encrypted(&file::read().map_err(Error::refused)?)?;
     Ok((Plan::of_job(job)?, ring))
 }
 

@@ -46,7 +46,9 @@ impl Stop {
         let (running, absent): (Vec<_>, Vec<_>) =
             cluster.nodes.iter().cloned().partition(|it| cluster.has_node(it));
         if !running.contains(&cluster.own()) {
-            return Err("this node is not in the nodelist of corosync.conf; add all nodes".into());
+            return Err(Error::refused(
+                "this node is not in the nodelist of corosync.conf; add all nodes",
+            ));
         }
         cluster.require_this_release()?;
         let answers = cluster.ask(&running, &Question::Stop(Request::Check), REPLY_TIMEOUT)?;
@@ -55,7 +57,7 @@ impl Stop {
             _ => None,
         }));
         if !obstacles.is_empty() {
-            return Err(format!("nothing was stopped. {}", obstacles.join(". ")).into());
+            return Err(Error::Refused(format!("nothing was stopped. {}", obstacles.join(". "))));
         }
         if force == Force::No {
             let check = || match unfinished_work(&absent) {

@@ -25,7 +25,7 @@ pub(crate) fn run_doctor(argv: &[String]) -> i32 {
 fn job(cluster: &mut Cluster, timeout_ms: u32) -> Result<Job, Error> {
     let new = layout::with_token(&cluster.conf, timeout_ms).map_err(Error::refused)?;
     let new = witness::with_timeouts(&new, timeout_ms)?;
-    corosync_conf::proxmox::check_change(Some(&new))?;
+    corosync_conf::proxmox::check_change(Some(&new)).map_err(Error::refused)?;
     let sbd = sbd::for_token(cluster, &new)?;
     Ok(recipes::token(cluster.start(), new, timeout_ms, sbd))
 }

@@ -17,20 +17,20 @@ const QDEVICE: &str = "corosync-qdevice.service";
 /// A node's services, in start order.
 pub(crate) const ALL: [&str; 3] = ["corosync.service", MEMBER, "pacemaker.service"];
 
-/// Runs `systemctl`. An error includes the first line of its stderr.
+/// Runs `systemctl`. An error includes the first line of its stderr. A unit may have changed anyway.
 pub(crate) fn systemctl(args: &[&str]) -> Result<(), Error> {
     let line = format!("systemctl {}", args.join(" "));
     let output = Program::new("systemctl")
         .args(args)
         .output(TIMEOUT)
-        .map_err(|error| format!("`{line}`: {error}"))?;
+        .map_err(|error| Error::Unknown(format!("`{line}`: {error}")))?;
     if output.status.success() {
         return Ok(());
     }
     let stderr = String::from_utf8_lossy(&output.stderr);
     let first =
         stderr.lines().find(|line| !line.trim().is_empty()).unwrap_or("failed without a message");
-    Err(format!("`{line}`: {first}").into())
+    Err(Error::Unknown(format!("`{line}`: {first}")))
 }
 
 pub(crate) fn is_active(unit: &str) -> bool {

@@ -367,7 +367,7 @@ impl Daemon {
             Request::Status => Ok(Reply::Status(self.status())),
             Request::Forget(word) => self.forget(&word),
         };
-        frame::send(&mut socket, &reply.unwrap_or_else(|why| Reply::Failed(why)))
+        frame::send(&mut socket, &reply.unwrap_or_else(Reply::Failed))
     }
 
     fn new_code(&mut self) -> Result<Reply, String> {

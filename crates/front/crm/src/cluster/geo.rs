@@ -118,9 +118,9 @@ pub(super) fn init_arbitrator(args: &Args) -> Result<Result<(), String>, String>
     Ok(local::check_installed()
         .and_then(|()| confirm_overwrite(args, None).map_err(setup::Error::Refused))
         .and_then(|()| {
-            let (files, members) = fetch(host)?;
+            let (files, members) = fetch(host).map_err(setup::Error::Refused)?;
             let checked = members.check_arbitrator(&local::addresses());
-            checked.map_err(|why| format!("{host}: {why}"))?;
+            checked.map_err(|why| setup::Error::Refused(format!("{host}: {why}")))?;
             console::info("Enabling and starting the booth arbitrator service");
             local::with_files(&files, local::start_arbitrator)
         })

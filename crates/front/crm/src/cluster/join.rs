@@ -57,7 +57,11 @@ fn join(host: &str, args: &Args) -> Result<(), String> {
     };
     let draft = create::draft(&wanted).map_err(|error| error.to_string())?;
     init::check_host(&draft.conf, args.yes)?;
-    setup::join::join_invited(&|| Ok(invitation(host)?), &args.interfaces, &console::info)?;
+    setup::join::join_invited(
+        &|| invitation(host).map_err(setup::Error::Refused),
+        &args.interfaces,
+        &console::info,
+    )?;
     console::info("Done");
     Ok(())
 }

@@ -47,7 +47,8 @@ pub(super) fn ask_in(
     question: &Question,
     limit: Duration,
 ) -> Result<Replies<Answer>, Error> {
-    let request = request_for(question).ok_or("a node runs an earlier release; update it")?;
+    let request = request_for(question)
+        .ok_or_else(|| Error::refused("a node runs an earlier release; update it"))?;
     let own = (group.own.node.0, group.own.pid);
     group.ask(nodes, &request, limit, |_, reply| match (reply, question) {
         (CommitMessage::Measurements(keys), Question::Measurements) => {
@@ -80,7 +81,8 @@ impl Proposal<'_> {
         let result = self.stage(group).and_then(|mut coordinator| {
             group.send(&CommitMessage::Apply)?;
             coordinator.handle_input(now(), CoordinatorInput::ApplySent);
-            await_phase(group, &mut coordinator)
+            // A node that is lost now may keep the new files.
+            await_phase(group, &mut coordinator).map_err(Error::unknown)
         });
         result.or_else(|error| group.send(&CommitMessage::Abort).and(Err(error)))
     }
@@ -97,7 +99,9 @@ impl Proposal<'_> {
         await_phase(group, &mut coordinator)?;
         // A restarted participant has lost the secret, and has staged only corosync.conf.
         if !receivers.iter().all(|peer| group.has_peer(*peer)) {
-            return Err("quorate-member has restarted on a node; repeat the command".into());
+            return Err(Error::refused(
+                "quorate-member has restarted on a node; repeat the command",
+            ));
         }
         Ok(coordinator)
     }
@@ -134,7 +138,7 @@ fn await_phase(group: &mut Group, coordinator: &mut Coordinator) -> Result<(), E
             None => coordinator.handle_timeout(now()),
         }
         match coordinator.poll_output() {
-            Some(CoordinatorOutput::Aborted(reason)) => return Err(reason.into()),
+            Some(CoordinatorOutput::Aborted(reason)) => return Err(Error::refused(reason)),
             Some(CoordinatorOutput::Agreed | CoordinatorOutput::Done) => return Ok(()),
             None => {}
         }
@@ -149,7 +153,7 @@ pub(super) fn await_departure(group: &mut Group, node: &Node) -> Result<bool, Er
             Some(GroupEvent::Message(_, CommitMessage::LeaveFailed(id, why)))
                 if id == node.id.0 =>
             {
-                return Err(Error::Refused(format!("{name}: {why}")));
+                return Err(Error::PartlyDone(format!("{name}: {why}")));
             }
             Some(GroupEvent::Message(_, CommitMessage::Left(id))) => has_left |= id == node.id.0,
             Some(_) => {}

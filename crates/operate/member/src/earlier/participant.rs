@@ -94,7 +94,7 @@ impl Server {
                 if NodeId(node) == own {
                     let begun = match is_informed {
                         true => require_no_job().and_then(|()| host.begin_restart(wanted.as_ref())),
-                        false => Err("another command is restarting a node".into()),
+                        false => Err(Error::refused("another command is restarting a node")),
                     };
                     self.group.send(&CommitMessage::SbdRestarts(begun.map_err(String::from)))?;
                 }
@@ -121,10 +121,10 @@ impl Server {
 
     fn leave(&mut self) -> Result<(), Error> {
         if let Attempt::Failed(why) = self.host.attempt(JobId::default(), &HostStep::StopServices) {
-            return Err(why.into());
+            return Err(Error::Unknown(why));
         }
-        self.group.send(&CommitMessage::Left(self.group.own.node.0))?;
-        self.host.erase()
+        let announced = self.group.send(&CommitMessage::Left(self.group.own.node.0));
+        announced.and_then(|()| self.host.erase()).map_err(Error::after_change)
     }
 
     /// Only the command that has this node's share can send it a secret.
@@ -179,8 +179,11 @@ impl Server {
         let (mut files, mut key) =
             (vec![NewFile::new(file::PATH.path(), new, 0o644)], key::current());
         if let Some((_, (kind, secret))) = self.secrets.iter().rfind(|(peer, _)| *peer == from) {
-            let secret = (secret.as_ref())
-                .ok_or("cannot decrypt the new key; repeat the command when no other one runs")?;
+            let secret = (secret.as_ref()).ok_or_else(|| {
+                Error::refused(
+                    "cannot decrypt the new key; repeat the command when no other one runs",
+                )
+            })?;
             files.push(NewFile::new(install::secret_path(*kind, new), secret, 0o400));
             if *kind == SecretKind::ClusterKey {
                 key.clone_from(secret);
@@ -199,6 +202,6 @@ fn require_no_job() -> Result<(), Error> {
 }
 
 fn remove_unused_credentials() -> Result<(), Error> {
-    let is_used = witness::conf::is_configured(&file::read()?);
+    let is_used = witness::conf::is_configured(&file::read().map_err(Error::refused)?);
     if is_used { Ok(()) } else { files::remove(WITNESS_CREDENTIALS.path()) }
 }

@@ -66,7 +66,8 @@ impl Runner<'_> {
             Step::Reload if !std::mem::take(&mut self.needs_reload) => Ok(None),
             Step::Reload => {
                 self.repeat(step, install::reload)?;
-                changed_by.map_or(Ok(()), |mut it| it.send(&CommitMessage::KeyLoaded))?;
+                let sent = changed_by.map_or(Ok(()), |mut it| it.send(&CommitMessage::KeyLoaded));
+                sent.map_err(Error::after_change)?;
                 Ok(None)
             }
             Step::AwaitLink(link) => self.repeat(step, || {
@@ -104,7 +105,7 @@ impl Runner<'_> {
             Attempt::NotYet(why) if since.elapsed() < step.limit() => Continue(why),
             Attempt::NotYet(why) | Attempt::Blocked(why) | Attempt::Failed(why) => Break(Err(why)),
         });
-        Ok(waited??)
+        waited.flatten().map_err(Error::Unknown)
     }
 
     /// Those engines accept only one key, and those services remove unused credentials themselves.
@@ -163,7 +164,7 @@ impl Runner<'_> {
         let request = CommitMessage::RestartSbd(node.id.0, wanted.cloned());
         let read = |_, it| if let CommitMessage::SbdRestarts(it) = it { Some(it) } else { None };
         let replies = group.ask(nodes, &request, REPLY_TIMEOUT, read)?.all()?;
-        replies.into_iter().try_for_each(|(_, result)| result)?;
+        replies.into_iter().try_for_each(|(_, result)| result).map_err(Error::Unknown)?;
         drop(group);
         self.repeat(step, || {
             // The local engine may be the one that is down.

@@ -126,7 +126,7 @@ impl Edit {
                     )
                 })
             }
-            Edit::Remove => options::remove(cib)?.then(|| {
+            Edit::Remove => options::remove(cib).map_err(Error::refused)?.then(|| {
                 "fencing is now off (stonith-enabled=false), so a split network can destroy data; \
                  `quorate cluster add-fence` sets it up again"
                     .into()

@@ -96,7 +96,10 @@ fn a_failure_on_one_node_is_undone_on_all() {
     group.hosts[1].fails = Some(Step::Install(Files { accepts_both_keys: true, ..NEW_KEY }));
     group.submit(0, 1, key_job(&group));
     group.until(Group::is_idle);
-    assert_eq!(group.result(2, 1), Some(Err("n2: broken. The change was taken back".into())));
+    assert_eq!(
+        group.result(2, 1),
+        Some(Err(Error::refused("n2: broken. The change was taken back")))
+    );
     assert_all_use(&group, Files::default());
 }
 
@@ -106,7 +109,7 @@ fn a_full_disk_refuses_a_job_at_once() {
     group.hosts[1].is_disk_full = true;
     group.submit(0, 1, rename(&group));
     group.until(|it| it.result(0, 1).is_some());
-    assert_eq!(group.result(0, 1), Some(Err("n2: the disk is full".into())));
+    assert_eq!(group.result(0, 1), Some(Err(Error::refused("n2: the disk is full"))));
 }
 
 fn await_stuck(group: &mut Group) -> String {
@@ -167,7 +170,7 @@ fn a_node_is_removed_only_after_it_has_stopped() {
         });
         assert_eq!(
             group.result(1, 1),
-            Some(if can_stop { Ok(()) } else { Err("n3: broken".into()) })
+            Some(if can_stop { Ok(()) } else { Err(Error::refused("n3: broken")) })
         );
     }
 }

@@ -30,7 +30,7 @@ pub fn check_installed() -> Result<(), Error> {
     if Path::new(PROGRAM).exists() {
         return Ok(());
     }
-    Err("booth is not installed: install the package booth".into())
+    Err(Error::refused("booth is not installed: install the package booth"))
 }
 
 pub fn existing_files() -> Vec<&'static str> {
@@ -48,10 +48,10 @@ pub fn new_key() -> Result<Vec<u8>, Error> {
     let mut bytes = [0; KEY_BYTES];
     File::open("/dev/urandom").and_then(|mut source| source.read_exact(&mut bytes)).map_err(
         |error| {
-            format!(
+            Error::Refused(format!(
                 "cannot generate the booth key: cannot read /dev/urandom: {}",
                 with_remedy(&error)
-            )
+            ))
         },
     )?;
     Ok(hex::encode(bytes).into_bytes())
@@ -62,11 +62,10 @@ pub fn with_files(files: &Files, action: impl FnOnce() -> Result<(), Error>) -> 
     // An existing file keeps its mode, and booth rejects a key that other users can read.
     match fs::set_permissions(&KEY, Permissions::from_mode(0o600)) {
         Err(error) if error.kind() != ErrorKind::NotFound => {
-            return Err(format!(
+            return Err(Error::Refused(format!(
                 "cannot set the mode of {KEY} to 0600, which booth requires: {}",
                 with_remedy(&error)
-            )
-            .into());
+            )));
         }
         _ => {}
     }

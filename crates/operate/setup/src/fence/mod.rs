@@ -54,12 +54,24 @@ pub(crate) fn read(source: &mut Source) -> Result<Element, Error> {
     })
 }
 
+pub(crate) fn commit(source: &mut Source, before: &Element, after: &Element) -> Result<(), Error> {
+    change::commit(source, before, after).map(drop).map_err(|error| match error {
+        // That includes a reply that has not arrived.
+        change::CommitError::Refused(_) => Error::unknown(error),
+        _ => Error::refused(error),
+    })
+}
+
 pub(crate) fn edit_cib<T>(edit: impl FnOnce(&mut Element) -> Result<T, Error>) -> Result<T, Error> {
     let mut source = source()?;
     let before = read(&mut source)?;
     let mut after = before.clone();
     let result = edit(&mut after)?;
-    change::commit(&mut source, &before, &after).map_err(|it| Error::NotYet(it.to_string()))?;
+    // After a conflict, the same edit can succeed on the new CIB.
+    commit(&mut source, &before, &after).map_err(|error| match error {
+        Error::Refused(why) => Error::NotYet(why),
+        other => other,
+    })?;
     Ok(result)
 }
 
@@ -83,14 +95,13 @@ fn prompt_secret(name: &str) -> Result<String, Error> {
     if std::io::stdin().is_terminal() {
         let prompt = if name == "password" { "Password" } else { name };
         let typed = admin::password::ask_for(prompt)
-            .ok_or_else(|| format!("no value was entered for {name}"))?;
+            .ok_or_else(|| Error::Refused(format!("no value was entered for {name}")))?;
         return Ok(typed.reveal().to_owned());
     }
     let mut line = String::new();
-    std::io::stdin()
-        .lock()
-        .read_line(&mut line)
-        .map_err(|error| format!("cannot read the value of {name} from standard input: {error}"))?;
+    std::io::stdin().lock().read_line(&mut line).map_err(|error| {
+        Error::Refused(format!("cannot read the value of {name} from standard input: {error}"))
+    })?;
     Ok(line.trim_end_matches(['\r', '\n']).to_owned())
 }
 
@@ -112,7 +123,7 @@ impl Tested {
         let reaction = self.reaction(force)?;
         reaction.fencing_notes().iter().for_each(|it| note(it));
         reaction.follow(note, || {
-            change::commit(&mut self.source, &self.before, &self.after).map_err(Error::refused)?;
+            commit(&mut self.source, &self.before, &self.after)?;
             self.added.to_string().lines().for_each(note);
             Ok(())
         })
@@ -156,15 +167,20 @@ pub fn prepare(
     let mut request = Request::read(agent, words, nodes, name).map_err(Error::refused)?;
     let places = AgentDirs::system();
     let program = places.fence_agent(agent).ok_or_else(|| {
-        format!("fence agent {agent} is not installed; see `stonith_admin --list-installed`")
+        Error::Refused(format!(
+            "fence agent {agent} is not installed; see `stonith_admin --list-installed`"
+        ))
     })?;
     request.timeout_s = timeout_s;
     let limit = Duration::from_secs(timeout_s.unwrap_or(AGENT_TIMEOUT_S).into());
     let meta = run::metadata_within(&AgentName::new(Class::Stonith, None, agent), &places, limit)
         .map_err(|error| match error {
-        run::FetchError::TimedOut { .. } => format!("{error}; allow more with --timeout SECONDS"),
-        _ => error.to_string(),
-    })?;
+            run::FetchError::TimedOut { .. } => {
+                format!("{error}; allow more with --timeout SECONDS")
+            }
+            _ => error.to_string(),
+        })
+        .map_err(Error::refused)?;
     let mut source = source()?;
     let before = read(&mut source)?;
     // Report mistakes before asking for a password.
@@ -203,18 +219,17 @@ fn test(
             ),
         };
         if matches!(ran.ended, Ended::TimedOut) {
-            return Err(format!(
+            return Err(Error::Refused(format!(
                 "{failure}: the agent did not finish within {limit_s} s; nothing was changed. Check \
                  the device's address, or allow more time with --timeout SECONDS"
-            ).into());
+            )));
         }
         if !passed {
             let reason = outcome_of(&ran.ended, &ran.stderr).reason.unwrap_or_default();
-            return Err(format!(
+            return Err(Error::Refused(format!(
                 "{failure}: {reason}; nothing was changed. Check the device's address, \
                  credentials and node names (`crm ra info stonith:{agent}` lists the parameters)"
-            )
-            .into());
+            )));
         }
         progress(&success);
     }

@@ -8,6 +8,7 @@ use cib::settings::{HAVE_WATCHDOG, NO_QUORUM_POLICY, NoQuorum, Values};
 use corosync_conf::file;
 use corosync_conf::text::Conf;
 use corosync_conf::timeouts::Timeouts;
+use member::files::FileTransaction;
 use member::job::Job;
 use member::job::recipes::{self, SbdOrder};
 use member::sbd::{
@@ -58,16 +59,17 @@ fn read_cib() -> Result<Element, Error> {
 /// The change that fits the token timeout in `conf`.
 fn plan(cluster: &mut Cluster, request: &Request, conf: &[u8]) -> Result<(Plan, Change), Error> {
     let first = ask(cluster, Question::default())?;
-    let (disks, cib) = (request.disks(&first)?, read_cib()?);
+    let (disks, cib) = (request.disks(&first).map_err(Error::refused)?, read_cib()?);
     let votes = admin::problems::votes();
     let votes = votes.ok_or_else(|| Error::Unknown("corosync does not report its votes".into()))?;
     if request.disks == Disks::Set(Vec::new()) {
         let policy = Values::without_rules(&cib).get(&NO_QUORUM_POLICY);
-        check_votes(first.len(), votes, policy == NoQuorum::Ignore)?;
+        check_votes(first.len(), votes, policy == NoQuorum::Ignore).map_err(Error::refused)?;
     }
     let reports =
         ask(cluster, Question { disks: disks.clone(), watchdog: request.watchdog.clone() })?;
-    let plan = Plan::new(request, disks, &reports, &timeouts_of(conf)?, &cib)?;
+    let plan =
+        Plan::new(request, disks, &reports, &timeouts_of(conf)?, &cib).map_err(Error::refused)?;
     let has_race = reports.len() == 2 && votes.needed <= votes.expected / 2;
     let survivor = reports.iter().map(|(name, _)| name.as_str()).min().filter(|_| has_race);
     let change = Change::new(&plan, &cluster.nodes, &reports, survivor);
@@ -128,7 +130,7 @@ pub fn change(request: &Request, force: Force, progress: Progress) -> Result<(),
         job(cluster, (request, force), progress, &mut result)
     })?;
     progress(&result);
-    let without = added::without_device(&read_cib()?);
+    let without = added::without_device(&read_cib().map_err(Error::after_change)?);
     if !without.is_empty() {
         progress(&format!("still without a fence device: {}", without.join(", ")));
     }
@@ -159,10 +161,10 @@ pub fn purge(progress: Progress) -> Result<(), Error> {
         let mut after = before.clone();
         change.first_edit.apply(&mut after)?;
         if change.restarts.is_empty() && before == after {
-            return Err("the cluster does not use sbd".into());
+            return Err(Error::refused("the cluster does not use sbd"));
         }
         if let Some((node, _)) = reports.iter().find(|(_, it)| it.stays_armed) {
-            return Err(why_sbd_must_run(node).into());
+            return Err(Error::refused(why_sbd_must_run(node)));
         }
         Ok(recipes::sbd("remove sbd", cluster.start(), &change))
     })
@@ -170,7 +172,7 @@ pub fn purge(progress: Progress) -> Result<(), Error> {
 
 /// The plan for a host that is the only node of its cluster.
 fn plan_alone(request: &Request, conf: &[u8]) -> Result<(Plan, Report), Error> {
-    let disks = request.disks(&[])?;
+    let disks = request.disks(&[]).map_err(Error::refused)?;
     let ask = |watchdog| local::report(&Question { disks: disks.clone(), watchdog });
     let mut report = ask(request.watchdog.clone());
     // As crmsh does.
@@ -178,7 +180,8 @@ fn plan_alone(request: &Request, conf: &[u8]) -> Result<(Plan, Report), Error> {
         report.watchdog = ask(Some(SOFTDOG.into())).watchdog.or(report.watchdog);
     }
     let reports = [(machine::name_in(conf), report.clone())];
-    let plan = Plan::new(request, disks, &reports, &timeouts_of(conf)?, &Element::new("cib"))?;
+    let plan = Plan::new(request, disks, &reports, &timeouts_of(conf)?, &Element::new("cib"))
+        .map_err(Error::refused)?;
     Ok((plan, report))
 }
 
@@ -186,24 +189,30 @@ fn plan_alone(request: &Request, conf: &[u8]) -> Result<(Plan, Report), Error> {
 /// of the settings file without writing it.
 pub fn prepare(request: &Request, conf: &[u8]) -> Result<Vec<u8>, Error> {
     let (plan, report) = plan_alone(request, conf)?;
-    plan.disks.iter().try_for_each(|disk| local::initialize(disk, plan.timeouts))?;
+    plan.disks
+        .iter()
+        .try_for_each(|disk| local::initialize(disk, plan.timeouts))
+        .map_err(Error::PartlyDone)?;
     let settings = plan.restarts.first().map_or(&report.settings, |(_, it)| it);
     Ok(settings.written_to(&std::fs::read(super::settings_path()).unwrap_or_default()))
 }
 
 /// As [`prepare`], for a stopped node that has its `corosync.conf`. Also writes the settings.
 pub fn write(request: &Request) -> Result<(), Error> {
-    let conf = file::read()?;
+    let conf = file::read().map_err(Error::refused)?;
     let files = super::restart::files(&prepare(request, &conf)?, &conf);
-    member::files::FileTransaction::stage(&files)?.apply()?.commit();
+    let applied = FileTransaction::stage(&files).and_then(FileTransaction::apply);
+    applied.map_err(Error::after_change)?.commit();
     crate::units::systemctl(&["enable", "--quiet", super::UNIT])
 }
 
 /// Turns fencing on, once the node of [`prepare`] runs. The next node would cause a fence race.
 pub fn enable(request: &Request) -> Result<(), Error> {
-    let (plan, report) = plan_alone(request, &file::read()?)?;
+    let (plan, report) = plan_alone(request, &file::read().map_err(Error::refused)?)?;
     if !report.runs() {
-        return Err("sbd is not running; run the stage sbd before the stage cluster".into());
+        return Err(Error::refused(
+            "sbd is not running; run the stage sbd before the stage cluster",
+        ));
     }
     let edit = Edit::Finish { plan, survivor: Some(machine::node_name()) };
     fence::edit_cib(|cib| edit.apply(cib)).map(drop)

@@ -55,7 +55,11 @@ fn failure() -> Option<String> {
 
 /// Fails if the watchdog would reset this host after sbd has stopped.
 pub(crate) fn check_can_stop() -> Result<(), Error> {
-    if stays_armed() { Err(why_sbd_must_run(&machine::node_name()).into()) } else { Ok(()) }
+    if stays_armed() {
+        Err(Error::refused(why_sbd_must_run(&machine::node_name())))
+    } else {
+        Ok(())
+    }
 }
 
 fn stays_armed() -> bool {
@@ -206,7 +210,11 @@ fn disk(path: &str) -> Result<Option<Header>, String> {
 
 /// The headers of this node's disks, as sbd prints them.
 pub fn dump_headers() -> Result<String, Error> {
-    settings().disks.iter().map(|disk| Ok(run(PROGRAM, &["-d", disk, "dump"])?)).collect()
+    settings()
+        .disks
+        .iter()
+        .map(|disk| run(PROGRAM, &["-d", disk, "dump"]).map_err(Error::refused))
+        .collect()
 }
 
 /// Some RAID and partition formats have their signature at the end of the disk.

@@ -23,7 +23,8 @@ const START_TIMEOUT_S: u32 = 90;
 
 /// Starts the unit that runs [`perform`]. `None` disables sbd.
 pub(crate) fn spawn(job: JobId, wanted: Option<&Settings>) -> Result<(), Error> {
-    machine::remove_file(&SBD_FAILURE)?;
+    // The restart has not begun, whatever has become of that file.
+    machine::remove_file(&SBD_FAILURE).map_err(Error::refused)?;
     NewFile::new(SBD_RESTART_JOB.path(), job.to_string().as_bytes(), 0o644).write()?;
     let text = serde_json::to_string(&wanted).map_err(Error::refused)?;
     let own = base::program::path().display().to_string();
@@ -40,7 +41,9 @@ pub(crate) fn was_begun_by(job: JobId) -> bool {
 pub(crate) fn perform(text: &str) -> Result<(), Error> {
     let wanted: Option<Settings> = serde_json::from_str(text).map_err(Error::refused)?;
     restart(wanted.as_ref()).or_else(|why| {
-        NewFile::new(SBD_FAILURE.path(), why.to_string().as_bytes(), 0o644).write()?;
+        NewFile::new(SBD_FAILURE.path(), why.to_string().as_bytes(), 0o644)
+            .write()
+            .map_err(Error::after_change)?;
         Err(why)
     })
 }
@@ -48,7 +51,7 @@ pub(crate) fn perform(text: &str) -> Result<(), Error> {
 fn restart(wanted: Option<&Settings>) -> Result<(), Error> {
     let old = fs::read(settings_path()).unwrap_or_default();
     let new_files = match wanted {
-        Some(settings) => files(&settings.written_to(&old), &file::read()?),
+        Some(settings) => files(&settings.written_to(&old), &file::read().map_err(Error::refused)?),
         // A repetition after a power cut must keep the backup.
         None if old.is_empty() => Vec::new(),
         None => vec![NewFile::new(format!("{}.bak", settings_path()), &old, 0o644)],
@@ -63,10 +66,10 @@ fn restart(wanted: Option<&Settings>) -> Result<(), Error> {
         Ok(())
     });
     if let Err(why) = started {
-        return Err(match start(ran, &others) {
-            Ok(()) => format!("{why}. The node runs with its previous settings").into(),
-            Err(second) => format!("{why}. The previous settings failed, too: {second}").into(),
-        });
+        return Err(Error::PartlyDone(match start(ran, &others) {
+            Ok(()) => format!("{why}. The node runs with its previous settings"),
+            Err(second) => format!("{why}. The previous settings failed, too: {second}"),
+        }));
     }
     if wanted.is_none() {
         machine::remove_file(&settings_path())?;
@@ -78,7 +81,7 @@ fn restart(wanted: Option<&Settings>) -> Result<(), Error> {
 /// The other running units that systemd stops together with corosync.
 fn dependents() -> Result<Vec<String>, Error> {
     let args = ["show", "--value", "--property=RequiredBy,BoundBy,ConsistsOf", COROSYNC];
-    let names = run("systemctl", &args)?;
+    let names = run("systemctl", &args).map_err(Error::refused)?;
     let is_other = |unit: &&str| ![UNIT, PACEMAKER].contains(unit) && units::is_active(unit);
     Ok(names.split_whitespace().filter(is_other).map(str::to_owned).collect())
 }
@@ -94,9 +97,10 @@ fn start(with_sbd: bool, others: &[String]) -> Result<(), Error> {
     // Clear systemd's start rate limit after earlier failures.
     let _ = units::systemctl(&["reset-failed", UNIT, COROSYNC, PACEMAKER]);
     let all = [COROSYNC, PACEMAKER].into_iter().chain(others.iter().map(String::as_str));
-    units::systemctl(&Vec::from_iter(["start"].into_iter().chain(all)))
-        .map_err(|why| format!("{why} (`journalctl -u sbd -u corosync` says why)"))?;
-    machine::wait_until_online(&file::read()?, &|| false)
+    units::systemctl(&Vec::from_iter(["start"].into_iter().chain(all))).map_err(|why| {
+        Error::Unknown(format!("{why} (`journalctl -u sbd -u corosync` says why)"))
+    })?;
+    machine::wait_until_online(&file::read().map_err(Error::PartlyDone)?, &|| false)
 }
 
 /// The settings file with this text and this node's name in `conf`, and the addition to sbd's unit

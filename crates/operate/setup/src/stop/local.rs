@@ -44,7 +44,7 @@ pub(crate) fn answer(request: &Request) -> State {
 
 fn check() -> Result<(), Error> {
     if !units::is_active(COROSYNC) {
-        return Err("systemd has not started corosync; stop the daemons by hand".into());
+        return Err(Error::refused("systemd has not started corosync; stop the daemons by hand"));
     }
     sbd::local::check_can_stop()
 }
@@ -70,28 +70,28 @@ fn begin(last: NodeId) -> State {
 /// An engine that stopped early could cost the other nodes their quorum while they run resources.
 fn stop() -> Result<(), Error> {
     eprintln!("stopping the cluster services, together with all other nodes");
-    let nodes = nodes::from_conf(&file::read()?)?;
+    let nodes = nodes::from_conf(&file::read().map_err(Error::refused)?)?;
     let listed =
         |ids: &[NodeId]| Vec::from_iter(nodes.iter().filter(|it| ids.contains(&it.id)).cloned());
     stop_pacemaker()?;
     progress().state = State::WaitingForOthers;
-    let lost = |error: CsError| format!("cannot reach corosync ({error})");
+    let lost = |error: CsError| Error::PartlyDone(format!("cannot reach corosync ({error})"));
     let mut barrier = Barrier::join().map_err(lost)?;
     let mut follow = |limit, holds: fn(&Barrier) -> bool| {
         let is_reached =
             barrier.follow(limit, |it| holds(it) || units::is_active(PACEMAKER)).map_err(lost)?;
         if units::is_active(PACEMAKER) {
-            return Err(Error::refused("Pacemaker was started again"));
+            return Err(Error::partly_done("Pacemaker was started again"));
         }
         Ok((is_reached, listed(&barrier.ring), barrier.own))
     };
     let (true, stopped, own) = follow(STOP_TIMEOUT, Barrier::is_complete)? else {
-        return Err("Pacemaker has not stopped on all nodes within one hour".into());
+        return Err(Error::partly_done("Pacemaker has not stopped on all nodes within one hour"));
     };
     if progress().last == Some(own) {
         let (_, ring, _) = follow(ENGINES_TIMEOUT, |it| it.ring == [it.own])?;
         if let Some(names) = names(ring.iter().filter(|it| it.id != own)) {
-            return Err(format!("corosync still runs on {names}").into());
+            return Err(Error::PartlyDone(format!("corosync still runs on {names}")));
         }
         progress().state = State::Last { stopped };
         follow(COMMAND_TIMEOUT, |_| false)?;
@@ -110,7 +110,9 @@ fn stop_pacemaker() -> Result<(), Error> {
     units::systemctl(&["stop", PACEMAKER])?;
     // systemctl also succeeds if it has given up, or if systemd has not started the daemons.
     match CibLocation::local().open(TOOL, OpenMode::ReadOnly) {
-        Ok(_) => Err("Pacemaker still runs; `quorate status` shows what it waits for".into()),
+        Ok(_) => Err(Error::partly_done(
+            "Pacemaker still runs; `quorate status` shows what it waits for",
+        )),
         Err(_) => Ok(()),
     }
 }

@@ -120,14 +120,18 @@ fn edited(
 ) -> Result<(Vec<u8>, Device), Error> {
     if change == Change::Add {
         let token = Cmap::connect().and_then(|mut cmap| cmap.get_u32("runtime.config.totem.token"));
-        let token = token.ok().flatten().ok_or("corosync does not report its token timeout")?;
-        return Ok(with_witness(&cluster.conf, request, token)?);
+        let token = token
+            .ok()
+            .flatten()
+            .ok_or_else(|| Error::refused("corosync does not report its token timeout"))?;
+        return with_witness(&cluster.conf, request, token).map_err(Error::refused);
     }
-    let edited = with_other_witness(&cluster.conf, request)?;
+    let edited = with_other_witness(&cluster.conf, request).map_err(Error::refused)?;
     if !is_ours() {
-        return Err("corosync-qdevice is the witness's client here. Change \
-                    quorum.device.net.host in corosync.conf on all nodes, and restart that service"
-            .into());
+        return Err(Error::refused(
+            "corosync-qdevice is the witness's client here. Change \
+                    quorum.device.net.host in corosync.conf on all nodes, and restart that service",
+        ));
     }
     cluster.require_this_release().map(|()| edited)
 }
@@ -142,17 +146,16 @@ fn job(
     let (new, device) = edited(cluster, request, change)?;
     let (host, port) = (device.host.clone(), device.port);
     if machine::is_own_or_node(&host, &cluster.conf) {
-        return Err(format!(
+        return Err(Error::Refused(format!(
             "{host} is a node of this cluster; a witness must run on another host"
-        )
-        .into());
+        )));
     }
     cluster.require(&cluster.nodes)?;
     let secret = credentials(&device).map_err(|error| {
-        format!(
+        Error::Refused(format!(
             "cannot use the witness at {host}, TCP port {port}: {error}. Nothing was changed; \
              `quorate witness code` on that host prints the command with a new code"
-        )
+        ))
     })?;
     let vote = Condition::Vote { host, port, limit: TIMEOUT + device.test_timeout };
     Ok(recipes::witness(cluster.start(), new, Secret(secret), vote))
@@ -203,14 +206,15 @@ pub(crate) fn fences_by_watchdog() -> Result<bool, Error> {
 
 fn check_removal(conf: &[u8]) -> Result<(), Error> {
     if !is_configured(conf) {
-        return Err("the cluster has no witness".into());
+        return Err(Error::refused("the cluster has no witness"));
     }
     let nodes = nodes::from_conf(conf)?;
     if nodes.len() == 2 && !base::paths::is_engine_only() && fences_by_watchdog()? {
-        return Err("the two nodes fence by watchdog, which is safe only with a witness. Add a \
+        return Err(Error::refused(
+            "the two nodes fence by watchdog, which is safe only with a witness. Add a \
                     fence device, and run `crm configure property stonith-watchdog-timeout=0` first. \
-                    To use another witness, run `quorate cluster replace-witness`"
-            .into());
+                    To use another witness, run `quorate cluster replace-witness`",
+        ));
     }
     Ok(())
 }
@@ -224,7 +228,8 @@ pub(crate) fn removal_job(cluster: &mut Cluster) -> Result<Job, Error> {
 /// Removes the quorum device from a running cluster.
 pub fn remove() -> Result<String, Error> {
     jobs::run(removal_job)?;
-    let nodes = nodes::from_conf(&file::read()?)?;
+    let conf = file::read().map_err(Error::PartlyDone)?;
+    let nodes = nodes::from_conf(&conf).map_err(Error::after_change)?;
     Ok(match await_flag(&nodes, FLAG_QDEVICE_REGISTERED, false, TIMEOUT) {
         None => "the cluster has no witness any more".into(),
         Some(names) => format!(

@@ -63,10 +63,12 @@ fn run_options(parsed: &Parsed) -> Result<(u16, Tls), Error> {
         None | Some("required") => Tls::Required,
         Some("on") => Tls::Offered,
         Some("off") => Tls::Off,
-        Some(other) => return Err(format!("`{other}` is not required, on or off (--tls)").into()),
+        Some(other) => {
+            return Err(Error::Refused(format!("`{other}` is not required, on or off (--tls)")));
+        }
     };
     let port = |text: &str| text.parse().map_err(|_| format!("`{text}` is not a port (--port)"));
-    Ok((parsed.value("port").map_or(Ok(PORT), port)?, tls))
+    Ok((parsed.value("port").map_or(Ok(PORT), port).map_err(Error::refused)?, tls))
 }
 
 fn perform(parsed: &Parsed, (port, tls): (u16, Tls)) -> Result<(), Error> {
@@ -81,7 +83,7 @@ fn perform(parsed: &Parsed, (port, tls): (u16, Tls)) -> Result<(), Error> {
         _ => Request::Status,
     };
     match ask(&request)? {
-        Reply::Failed(why) => return Err(why.into()),
+        Reply::Failed(why) => return Err(Error::Unknown(why)),
         Reply::Forgotten => println!("the cluster gets no more votes"),
         Reply::LeaseForgotten => {
             println!("the cluster has no TLS, so any of its partitions may get the vote next")
@@ -128,7 +130,7 @@ fn start_unit() -> Result<(), Error> {
         } else {
             "see"
         };
-        return Err(format!("{why}; {advice} `journalctl -u {UNIT}`").into());
+        return Err(Error::Unknown(format!("{why}; {advice} `journalctl -u {UNIT}`")));
     }
     units::systemctl(&["enable", "--quiet", UNIT])
 }
@@ -147,7 +149,7 @@ fn ask(request: &Request) -> Result<Reply, Error> {
             "cannot reach the witness on this host: {error}. Run this as root; `quorate witness \
              setup` starts the witness"
         )
-    }).map_err(Error::Refused)
+    }).map_err(Error::Unknown)
 }
 
 fn print_cluster(cluster: &Cluster) {

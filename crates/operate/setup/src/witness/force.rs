@@ -38,23 +38,20 @@ fn failed(error: CsError) -> String {
 
 /// `None` if the partition has quorum.
 fn check() -> Result<Option<Partition>, Error> {
-    let text = file::read()?;
+    let text = file::read().map_err(Error::refused)?;
     let conf = Conf::parse(&text).map_err(Error::refused)?;
-    let device = Device::read(&conf, 0)?.ok_or(
-        "the cluster has no witness. Only if the missing nodes are certainly powered off, lower \
-         the expected votes with `corosync-quorumtool -e VOTES`",
-    )?;
+    let device = Device::read(&conf, 0).map_err(Error::refused)?.ok_or_else(|| Error::refused("the cluster has no witness. Only if the missing nodes are certainly powered off, lower \
+         the expected votes with `corosync-quorumtool -e VOTES`"))?;
     if !is_ours() {
-        return Err(
+        return Err(Error::refused(
             "corosync-qdevice is the witness's client here. Only if the missing nodes are \
                     certainly powered off, give this node the missing votes with \
-                    `corosync-quorumtool -v VOTES`"
-                .into(),
-        );
+                    `corosync-quorumtool -v VOTES`",
+        ));
     }
     let mut cluster = Cluster::connect()?;
-    let mut engine = Votequorum::connect().map_err(failed)?;
-    if engine.info(NodeId(0)).map_err(failed)?.flags & FLAG_QUORATE != 0 {
+    let mut engine = Votequorum::connect().map_err(failed).map_err(Error::refused)?;
+    if engine.info(NodeId(0)).map_err(failed).map_err(Error::refused)?.flags & FLAG_QUORATE != 0 {
         return Ok(None);
     }
     check_no_holder()?;
@@ -112,20 +109,21 @@ fn give_vote(
     device: &Device,
     members: &[Node],
 ) -> Result<(), Error> {
-    cluster.ask(members, &Question::ForceVote(members.to_vec()), TIMEOUT)?;
+    cluster
+        .ask(members, &Question::ForceVote(members.to_vec()), TIMEOUT)
+        .map_err(Error::unknown)?;
     let limit = TIMEOUT + device.client.timeout * 2;
     if let Some(names) = await_flag(members, FLAG_QDEVICE_CAST_VOTE, true, limit) {
         check_no_holder()?;
-        return Err(format!(
+        return Err(Error::Unknown(format!(
             "{names} got no vote: the membership has changed, or the witness refuses. See \
              `quorate status`, and repeat the command"
-        )
-        .into());
+        )));
     }
     // Less than half of the nodes lack quorum even with the vote.
-    let info = engine.info(NodeId(0)).map_err(failed)?;
+    let info = engine.info(NodeId(0)).map_err(failed).map_err(Error::PartlyDone)?;
     if info.total_votes < info.quorum {
-        engine.set_expected(info.total_votes).map_err(failed)?;
+        engine.set_expected(info.total_votes).map_err(failed).map_err(Error::PartlyDone)?;
     }
     if await_flag(members, FLAG_QUORATE, true, TIMEOUT).is_some() {
         return Err(Error::PartlyDone(
@@ -139,9 +137,10 @@ fn give_vote(
 fn check_no_holder() -> Result<(), Error> {
     let trouble = Cmap::connect().and_then(|mut cmap| cmap.get_str(TROUBLE_KEY)).ok().flatten();
     if trouble.as_deref() == Some(Denial::OtherPartition.explanation()) {
-        return Err("another partition is running, and has the witness's vote. Nothing was \
-                    changed; repair the network between the nodes"
-            .into());
+        return Err(Error::refused(
+            "another partition is running, and has the witness's vote. Nothing was \
+                    changed; repair the network between the nodes",
+        ));
     }
     Ok(())
 }

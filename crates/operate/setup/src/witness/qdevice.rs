@@ -94,9 +94,11 @@ pub(crate) fn condition() -> Result<(), Error> {
     let model = || Cmap::connect()?.get_str("quorum.device.model");
     match DeviceClient::current() {
         Some(DeviceClient::Ours) => {
-            Err("quorate-member is the witness's client on this node".into())
+            Err(Error::refused("quorate-member is the witness's client on this node"))
         }
-        None if !matches!(model(), Ok(Some(_))) => Err("the cluster has no quorum device".into()),
+        None if !matches!(model(), Ok(Some(_))) => {
+            Err(Error::refused("the cluster has no quorum device"))
+        }
         _ => {
             // Our client may be about to end. If it does not, corosync-qdevice reports that.
             let is_free = || qdevice_socket::lock().map_or(Continue(()), |_| Break(()));
