@@ -25,7 +25,7 @@ pub const WORKER_ON_REMOTE_NODE: &str = "--remote";
 pub const HAS_WORKER: &str = "QUORATE_HAS_WORKER";
 /// The alert program that finishes jobs on a node without the [`WORKER`]. It is installed next to
 /// the executable.
-pub const PROGRAM: &str = "quorate-alert-jobs";
+pub const ALERT_PROGRAM: &str = "quorate-alert-jobs";
 /// The name of the pair that describes a job without secrets.
 pub const SUMMARY: &str = "summary";
 /// The attribute of a record that lists the sections which its job may change. Without it, the job

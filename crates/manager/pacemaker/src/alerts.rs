@@ -140,7 +140,7 @@ impl Alerts {
         }
         if found.descendants().any(|it| it.name() == cib::jobs::ELEMENT) {
             let kinds = Kinds { fencing: false, resource: false, ..Kinds::DEFAULT };
-            alerts.push(Alert { kinds, ..Alert::new("quorate-jobs", cib::jobs::PROGRAM) });
+            alerts.push(Alert { kinds, ..Alert::new("quorate-jobs", cib::jobs::ALERT_PROGRAM) });
         }
         Alerts(alerts)
     }
@@ -294,10 +294,15 @@ impl Call {
         &self.id
     }
 
+    /// Whether it runs the program that finishes jobs on a node without the worker.
+    pub fn finishes_jobs(&self) -> bool {
+        self.path.rsplit('/').next() == Some(cib::jobs::ALERT_PROGRAM)
+    }
+
     /// Completes the path of the program that finishes jobs.
     #[must_use]
     pub fn next_to(mut self, executable: &std::path::Path) -> Call {
-        if self.path == cib::jobs::PROGRAM {
+        if self.path == cib::jobs::ALERT_PROGRAM {
             self.path = executable.with_file_name(&self.path).to_string_lossy().into_owned();
         }
         self

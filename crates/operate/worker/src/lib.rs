@@ -21,6 +21,6 @@ use base::Applet;
 pub fn applets() -> Vec<Applet> {
     vec![
         Applet { name: cib::jobs::WORKER, dir: "", run: daemon::main },
-        Applet { name: cib::jobs::PROGRAM, dir: "bin", run: alert_program::main },
+        Applet { name: cib::jobs::ALERT_PROGRAM, dir: "bin", run: alert_program::main },
     ]
 }

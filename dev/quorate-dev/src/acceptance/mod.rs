@@ -68,6 +68,7 @@ mod versions;
 pub(crate) mod wait;
 mod web;
 mod witness;
+mod worker;
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -125,6 +126,7 @@ const SCENARIOS: &[Scenario] = &[
     ("planned", "planned work, also when its command or node is lost", planned::run),
     ("plans", "commands show their plans, refuse harm, and report failed actions", plans::run),
     ("turn", "the turn with interrupted commands, backups, roles and a power cut", turn::run),
+    ("worker", "the process that finishes jobs: idle, killed, and next to an old daemon", worker::run),
     ("files", "tools and pcs that change a CIB_file", files::run),
     ("remote", "remote nodes and guests: tools, moves, failures; mixed with Debian's", remote::run),
     ("bundles", "a service in containers, compared with Debian's", remote::bundles::run),
@@ -198,6 +200,7 @@ const NEEDS: &[(&str, &str)] = &[
     ("database", "several user accounts"),
     ("turn", "several user accounts"),
     ("update", "several user accounts"),
+    ("worker", "several user accounts"),
     ("earlier-files", "several user accounts"),
     ("fence-devices", "Debian's fencer at its fixed paths"),
     ("safeguards", "hosts with their own /etc"),

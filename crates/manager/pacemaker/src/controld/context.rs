@@ -35,7 +35,7 @@ pub struct Setup {
     pub n_configured: Option<usize>,
     /// As with a witness and `lms`. Even a majority may then have missed changes.
     pub minority_may_have_quorum: bool,
-    /// Whether the program that finishes jobs is installed.
+    /// Whether this node has the worker, or else the alert program that finishes jobs.
     pub finishes_jobs: bool,
     /// Whether an sbd process runs here.
     pub have_watchdog: bool,

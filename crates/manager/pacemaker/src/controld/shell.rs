@@ -115,6 +115,11 @@ pub fn main(args: &[String]) -> i32 {
     }
 }
 
+/// Whether our pacemakerd runs the worker, which replaces the alert program for jobs.
+fn has_worker() -> bool {
+    std::env::var_os(::cib::jobs::HAS_WORKER).is_some()
+}
+
 fn setup() -> Setup {
     let list = NodeList::read().unwrap_or_default();
     let env = |name: &str| std::env::var(name).ok().filter(|value| !value.is_empty());
@@ -124,7 +129,8 @@ fn setup() -> Setup {
         cluster_name: list.cluster_name,
         n_configured: list.n_configured,
         minority_may_have_quorum: list.minority_may_have_quorum,
-        finishes_jobs: base::program::path().with_file_name(::cib::jobs::PROGRAM).exists(),
+        finishes_jobs: has_worker()
+            || base::program::path().with_file_name(::cib::jobs::ALERT_PROGRAM).exists(),
         have_watchdog: watchdog::sbd_pid().is_some(),
         sbd: Some(watchdog::local_sbd()),
         last_quorum: last_quorum::read(),
@@ -306,6 +312,7 @@ impl Shell {
             }
             Output::Executor(tag, command) => self.send_to_executor(tag, command),
             Output::Remote(node, action) => self.perform_remote(node, action),
+            Output::Alert(call) if call.finishes_jobs() && has_worker() => {}
             Output::Alert(call) => self.run_alert(&call.next_to(&base::program::path())),
             Output::Scheduler(request) => self.send_to_scheduler(&request),
             Output::Fencer(tag, command) => self.send_to_fencer(tag, &command),

@@ -1,11 +1,11 @@
 //! Stores a job as an entry of the `alerts` section, while a node of another release is online.
 //!
-//! Release 0.3.0 reads only this form, and Pacemaker saves only the configuration. Every controller
-//! of Quorate starts the program of such an entry.
+//! Release 0.3.0 reads only this form, and Pacemaker saves only the configuration. The controller of
+//! that release runs the entry's program, which finishes the job.
 
 use std::collections::HashSet;
 
-use cib::jobs::{PROGRAM, REMOTE_SUPPORT, SECTIONS, SUMMARY, SUPPORT_ATTRIBUTE, value};
+use cib::jobs::{ALERT_PROGRAM, REMOTE_SUPPORT, SECTIONS, SUMMARY, SUPPORT_ATTRIBUTE, value};
 use cib::presence::MembershipAttr;
 use xml::Element;
 
@@ -72,7 +72,7 @@ pub(super) fn write(cib: &mut Element, id: &str, pairs: impl Iterator<Item = Ele
     let set = Element::new("meta_attributes").with("id", format!("{id}-meta"));
     let entry = Element::new("alert")
         .with("id", id)
-        .with("path", base::program::path().with_file_name(PROGRAM).to_string_lossy())
+        .with("path", base::program::path().with_file_name(ALERT_PROGRAM).to_string_lossy())
         .with_child(Element::new("select").with_child(Element::new("select_nodes")))
         .with_child(pairs.fold(set, Element::with_child));
     let alerts = cib.child_or_new(ALERTS[0]).child_or_new(ALERTS[1]);
