@@ -8,22 +8,7 @@ use std::cmp::Ordering;
 use base::value::scan_int;
 use xml::Element;
 
-/// The operation that an entry records.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Task {
-    Monitor,
-    Start,
-    Stop,
-    Promote,
-    Demote,
-    MigrateTo,
-    MigrateFrom,
-    /// A failure that was reported with `crm_resource --fail`.
-    Asyncmon,
-    Notify,
-    /// An agent can define further actions.
-    Other,
-}
+pub use crate::task::Task;
 
 macro_rules! codes {
     ($($(#[$doc:meta])* $name:ident = $number:literal,)*) => {
@@ -113,18 +98,7 @@ impl<'a> Entry<'a> {
 
     #[inline]
     pub fn task(self) -> Task {
-        match self.task_name() {
-            Some("monitor") => Task::Monitor,
-            Some("start") => Task::Start,
-            Some("stop") => Task::Stop,
-            Some("promote") => Task::Promote,
-            Some("demote") => Task::Demote,
-            Some("migrate_to") => Task::MigrateTo,
-            Some("migrate_from") => Task::MigrateFrom,
-            Some("asyncmon") => Task::Asyncmon,
-            Some("notify") => Task::Notify,
-            _ => Task::Other,
-        }
+        Task::from_attribute(self.task_name())
     }
 
     /// 0 unless the operation recurs.

@@ -29,6 +29,7 @@ pub mod request;
 pub mod schema;
 pub mod settings;
 pub mod store;
+pub mod task;
 pub mod upgrade;
 pub mod version;
 

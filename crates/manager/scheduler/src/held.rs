@@ -19,6 +19,7 @@ mod tests;
 
 use std::collections::VecDeque;
 
+use cib::task::Task;
 use hashbrown::{HashMap, HashSet};
 
 use crate::action::{Action, flag};
@@ -42,7 +43,7 @@ pub struct Busy<'a> {
 /// forces a crash recovery. During a migration, it erases the only record that the target may have
 /// the resource.
 pub fn is_stopping(task: &str) -> bool {
-    matches!(task, "stop" | "demote" | "migrate_to")
+    Task::from(task).is_stopping()
 }
 
 /// An operation that the CIB has as pending on an online node.

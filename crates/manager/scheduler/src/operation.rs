@@ -80,7 +80,7 @@ impl Scheduler {
         let recorded = Entry(xml);
         let task = recorded.task();
         let (Some(status), Some(rc)) = (recorded.status(), recorded.code()) else { return };
-        if matches!(task, Task::Notify | Task::Other)
+        if !affects_state(&task)
             || matches!(status, ExecStatus::Unknown | ExecStatus::Cancelled)
             || matches!(rc, Code::Other(..0 | 256..))
         {
@@ -817,6 +817,13 @@ impl Scheduler {
             self.add_active(rsc, source, true);
         }
     }
+}
+
+/// Whether entries with this task determine a resource's state. The scheduler skips the others, such
+/// as notifications and custom actions.
+fn affects_state(task: &Task) -> bool {
+    use Task::{Asyncmon, Demote, MigrateFrom, MigrateTo, Monitor, Promote, Start, Stop};
+    matches!(task, Monitor | Start | Stop | Promote | Demote | MigrateTo | MigrateFrom | Asyncmon)
 }
 
 /// The node on which a migration operation ran.

@@ -8,6 +8,7 @@ pub use base::value::{
     compare_versions, is_true, ms_to_s, parse_bool, parse_interval, parse_ms, scan_int,
     scan_min_int,
 };
+use cib::task::{split_op_key, write_op_key};
 use ecow::{EcoString, eco_format};
 
 /// The reason for fencing a node that has been absent since the cluster started.
@@ -71,16 +72,8 @@ pub fn compare_names(a: &str, b: &str) -> Ordering {
 
 /// Builds an operation key, `RSC_TASK_INTERVAL`.
 pub fn op_key(rsc: &str, task: &str, interval_ms: u32) -> EcoString {
-    // Avoid `format!`: a large transition has 100,000 keys, nearly all with interval 0.
     let mut key = EcoString::with_capacity(rsc.len() + task.len() + 3);
-    for part in [rsc, "_", task, "_"] {
-        key.push_str(part);
-    }
-    if interval_ms == 0 {
-        key.push('0');
-    } else {
-        key.push_str(&interval_ms.to_string());
-    }
+    write_op_key(|part| key.push_str(part), rsc, task, interval_ms);
     key
 }
 
@@ -89,29 +82,18 @@ pub fn notify_key(rsc: &str, kind: &str, op: &str) -> EcoString {
     eco_format!("{rsc}_{kind}_notify_{op}_0")
 }
 
-/// Splits an operation key into resource, task and interval.
+/// Splits the key of an action into resource, task and interval. Unlike [`split_op_key`], it also
+/// reads a [`notify_key`], whose task is the whole `KIND_notify_OP`.
 pub fn parse_op_key(key: &str) -> Option<(&str, &str, u32)> {
-    // This is a hot path, and for short keys a plain byte search is fastest.
-    let split = |text: &str| text.bytes().rposition(|byte| byte == b'_');
-    let at = split(key)?;
-    let (rest, interval) = (&key[..at], &key[at + 1..]);
-    let interval: u32 = if interval == "0" { 0 } else { interval.parse().ok()? };
-    let at = split(rest)?;
-    let (rsc, last) = (&rest[..at], &rest[at + 1..]);
-    if matches!(last, "to" | "from")
-        && let Some(rsc) = rsc.strip_suffix("_migrate")
-    {
-        return Some((rsc, &rest[rsc.len() + 1..], interval));
+    let (rsc, task, interval) = split_op_key(key)?;
+    // Migrations have no notifications.
+    if !rsc.ends_with("_notify") || task.starts_with("migrate_") {
+        return Some((rsc, task, interval));
     }
-    if !rsc.ends_with("_notify") {
-        return Some((rsc, last, interval));
-    }
-    for kind in ["_confirmed-pre_notify", "_confirmed-post_notify", "_pre_notify", "_post_notify"] {
-        if let Some(base) = rsc.strip_suffix(kind) {
-            return Some((base, &rest[base.len() + 1..], interval));
-        }
-    }
-    Some((rsc, &rest[rsc.len() + 1..], interval))
+    let kinds = ["_confirmed-pre_notify", "_confirmed-post_notify", "_pre_notify", "_post_notify"];
+    let notified = kinds.iter().find_map(|kind| rsc.strip_suffix(kind)).unwrap_or(rsc);
+    let task_end = rsc.len() + 1 + task.len();
+    Some((notified, &key[notified.len() + 1..task_end], interval))
 }
 
 /// The id without its instance number (`web:1` → `web`).
@@ -153,6 +135,8 @@ mod tests {
         for (key, parts) in [
             ("a_b_monitor_10", ("a_b", "monitor", 10)),
             ("x_migrate_to_0", ("x", "migrate_to", 0)),
+            ("x_notify_start_0", ("x_notify", "start", 0)),
+            ("x_pre_notify_migrate_to_0", ("x_pre_notify", "migrate_to", 0)),
             ("x_pre_notify_start_0", ("x", "pre_notify_start", 0)),
             ("x_confirmed-post_notify_running_0", ("x", "confirmed-post_notify_running", 0)),
         ] {
