@@ -89,8 +89,8 @@ impl Cluster {
             stuck("no action".to_owned(), ACTION_TIME);
         }
         // Fencing takes as long as its devices do. The final check finds one that never ends.
-        for action in running.filter(|action| action.task() != "stonith") {
-            let (task, key, node) = (action.task(), action.key(), action.on_node());
+        for action in running.filter(|action| action.task != cib::task::Task::Fence) {
+            let (task, key, node) = (&action.task, action.key(), action.on_node());
             let resource = key.split('_').next().unwrap_or("");
             // A device's action is queued behind fencing.
             let is_device = self.devices.iter().any(|device| device.id == resource);

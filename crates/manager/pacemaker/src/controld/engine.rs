@@ -22,6 +22,7 @@ use std::time::Duration;
 
 use base::Time;
 use base::log::Priority;
+use cib::task::Task;
 use pacemaker_client::controld::QUORUM_DELAY;
 use xml::Element;
 
@@ -140,8 +141,8 @@ impl Engine {
 
     /// The executed action that takes a node down, if there is one.
     pub fn down_action(&self, uuid: &str) -> Option<DownAction> {
-        self.graph().down_action(uuid).map(|action| match action.task() {
-            "stonith" => DownAction::Fencing,
+        self.graph().down_action(uuid).map(|action| match action.task {
+            Task::Fence => DownAction::Fencing,
             _ => DownAction::Shutdown { id: action.id, is_confirmed: action.confirmed },
         })
     }

@@ -13,6 +13,7 @@ use std::collections::BTreeMap;
 use base::Time;
 use base::log::Priority;
 use cib::digest::Escaping;
+use cib::task::Task;
 use xml::Element;
 
 use super::context::{AttributeFlags, Context, Recipient};
@@ -20,7 +21,7 @@ use super::engine::{Engine, EngineHandler};
 use super::executor::connection::{self, Failure, Report};
 use super::executor::history::{OpRecord, status};
 use super::executor::metadata::Metadata;
-use super::executor::request::{Request, Task};
+use super::executor::request::{Request, RequestKind};
 use super::executor::set::ExecutorSet;
 use super::executor::{self, CibRequestKind, Executor, NodeRef};
 use super::fsm::State;
@@ -131,12 +132,12 @@ impl OperationsHandler<'_> {
         };
         let node = data.get("on_node").filter(|node| !node.is_empty()).map(str::to_owned);
         let request = Request::read(task, data, requester, (!is_allowed).then_some(user));
-        let is_reprobe = request.task == Task::Reprobe;
+        let is_reprobe = request.kind == RequestKind::Reprobe;
         let for_tool = !matches!(request.requester.sys.as_str(), "pengine" | "tengine");
         match node.filter(|node| !self.cx.is_own(node)) {
             Some(node) => self.request_remote(&node, request),
             None => {
-                let refusal = self.refusal(&request.task);
+                let refusal = self.refusal(&request.kind);
                 let now = self.cx.now;
                 if is_reprobe {
                     let held = self.state.executors.remotes_mut();
@@ -156,7 +157,7 @@ impl OperationsHandler<'_> {
 
     fn request_remote(&mut self, node: &str, request: Request) {
         let now = self.cx.now;
-        let refusal = self.refusal(&request.task);
+        let refusal = self.refusal(&request.kind);
         match self.state.executors.remote_mut(node) {
             Some(remote) if remote.connection.is_open() => {
                 remote.executor.handle_request(now, request, refusal);
@@ -182,15 +183,15 @@ impl OperationsHandler<'_> {
     }
 
     /// The reason to reject this operation in the current state, if any.
-    fn refusal(&self, task: &Task) -> Option<&'static str> {
-        let Task::Run(operation) = task else { return None };
+    fn refusal(&self, kind: &RequestKind) -> Option<&'static str> {
+        let RequestKind::Run(task) = kind else { return None };
         let ready = matches!(
             self.cx.fsm.state(),
             State::NotDc | State::PolicyEngine | State::TransitionEngine
         );
-        if self.cx.flags.shutdown && operation == "start" {
+        if self.cx.flags.shutdown && *task == Task::Start {
             Some("Not attempting start due to shutdown in progress")
-        } else if !ready && operation != "stop" {
+        } else if !ready && *task != Task::Stop {
             Some("Controller cannot attempt actions at this time")
         } else {
             None
@@ -400,8 +401,7 @@ impl OperationsHandler<'_> {
     /// Runs the alerts for a result, unless it is the expected result of a probe.
     fn alert_result(&mut self, node_ref: &NodeRef, op: &OpRecord) {
         let target_rc = op.target_rc();
-        let is_probe = op.task == "monitor" && op.interval_ms == 0;
-        if is_probe && op.status == status::DONE && op.rc == target_rc {
+        if op.is_probe() && op.status == status::DONE && op.rc == target_rc {
             return;
         }
         let exec_time = match op.status {
@@ -416,7 +416,7 @@ impl OperationsHandler<'_> {
         self.cx.alert(&alerts::Event::Resource {
             node: &node_ref.name,
             rsc: &op.rsc,
-            task: &op.task,
+            task: op.task.as_str(),
             interval_ms: op.interval_ms,
             target_rc,
             status: op.status,

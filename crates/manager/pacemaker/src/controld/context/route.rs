@@ -2,6 +2,8 @@
 //!
 //! Source: `spec/pacemaker-cluster.md` §4.11, `spec/pacemaker-ipc.md` §7.2.
 
+use cib::task::Task;
+
 use super::*;
 
 /// The part of this controller that a message is for.
@@ -54,7 +56,7 @@ impl Context<'_> {
         };
         // A deletion that only affects the CIB is handled here, whichever node it names.
         let from_cib = to == "crmd"
-            && task == "lrm_delete"
+            && Task::from(task) == Task::DeleteHistory
             && envelope::data(message).is_some_and(|data| data.get("mode") == Some("cib"));
         match to {
             "tengine" if self.flags.is_dc => return Some(Recipient::Engine),

@@ -39,14 +39,14 @@ impl EngineHandler<'_> {
                     Priority::Debug,
                     format!("Pseudo-action {id} ({}) fired and confirmed", action.key()),
                 );
-                if action.task() == "maintenance_nodes" {
+                if action.task == Task::MaintenanceNodes {
                     self.send_maintenance(&action);
                 }
-                let downs_guests = action.task() == "stonith";
+                let downs_guests = action.task == Task::Fence;
                 let delegated = downs_guests.then_some(Delegated::GuestsDown(action));
                 Initiated { delegated, is_done: true }
             }
-            Kind::Cluster if action.task() == "stonith" => {
+            Kind::Cluster if action.task == Task::Fence => {
                 Initiated { delegated: Some(Delegated::Fence(action)), is_done: false }
             }
             Kind::Cluster => self.initiate_cluster(transition, &action),
@@ -63,7 +63,9 @@ impl EngineHandler<'_> {
                 let text = format!("Skipping {name} on {node}: {router} is not a member");
                 self.cx.log(Priority::Notice, text);
                 let graph = self.engine.transitions.graph_mut(transition);
-                graph.action_mut(id).into_iter().for_each(|it| it.failed = it.task() != "notify");
+                if let Some(skipped) = graph.action_mut(id) {
+                    skipped.failed = skipped.task != Task::Notify;
+                }
                 Initiated { delegated: None, is_done: true }
             }
             Kind::Resource => self.initiate_resource(transition, &action),
@@ -71,8 +73,13 @@ impl EngineHandler<'_> {
     }
 
     fn send_maintenance(&mut self, action: &GraphAction) {
-        let request =
-            self.cx.request("maintenance_nodes", None, "crmd", "tengine", Some(action.xml.clone()));
+        let request = self.cx.request(
+            action.task.as_str(),
+            None,
+            "crmd",
+            "tengine",
+            Some(action.xml.clone()),
+        );
         self.cx.send_peer(None, &request);
     }
 
@@ -87,7 +94,7 @@ impl EngineHandler<'_> {
     }
 
     fn initiate_cluster(&mut self, transition: i32, action: &GraphAction) -> Initiated {
-        let task = action.task().to_owned();
+        let task = &action.task;
         let from_cib = action.xml.get("mode") == Some("cib");
         let node = action.on_node().to_owned();
         let router =
@@ -102,7 +109,7 @@ impl EngineHandler<'_> {
             ),
         );
         let mut delegated = None;
-        if task == "do_shutdown" {
+        if *task == Task::Shutdown {
             if own {
                 self.cx.log(Priority::Info, "crm-event: do_shutdown is a local shutdown");
                 let graph = self.engine.transitions.latest_mut();
@@ -114,8 +121,13 @@ impl EngineHandler<'_> {
                 self.cx.group.peers().by_name(&node).map(|peer| Delegated::ExpectDown(peer.id));
         }
         let key = self.action_key(transition, action);
-        let mut request =
-            self.cx.request(&task, Some(&router), "crmd", "tengine", Some(action.xml.clone()));
+        let mut request = self.cx.request(
+            task.as_str(),
+            Some(&router),
+            "crmd",
+            "tengine",
+            Some(action.xml.clone()),
+        );
         request.set("transition-key", key);
         if own {
             delegated = Some(Delegated::Controller(request.with("src", self.cx.own_name())));
@@ -142,7 +154,7 @@ impl EngineHandler<'_> {
             Priority::Notice,
             format!(
                 "Initiating {} operation {name}{} on {}{} | action {}",
-                action.task(),
+                action.task,
                 if own { " locally" } else { "" },
                 action.on_node(),
                 if no_wait { " without waiting" } else { "" },
@@ -183,14 +195,14 @@ impl EngineHandler<'_> {
             let own = self.cx.is_own(&router);
             let text = format!(
                 "Node {router} did not send {} result (via {}) within {}ms (action timeout plus cluster-delay)",
-                action.task(),
+                action.task,
                 if own { "executor" } else { "controller" },
                 (action.timeout + graph.network_delay).as_millis()
             );
             self.cx.log(Priority::Error, text);
             graph.finish(id);
             self.abort("Action lost");
-            if action.kind == Kind::Resource && is_recordable(action.task()) {
+            if action.kind == Kind::Resource && is_recordable(&action.task) {
                 self.record_lost(transition, &action, &node, own, &router, escaping);
             }
         }
@@ -210,7 +222,7 @@ impl EngineHandler<'_> {
         let Some(rsc) = action.xml.child("primitive") else { return };
         let mut op = OpRecord {
             rsc: rsc.id().unwrap_or("").to_owned(),
-            task: action.task().to_owned(),
+            task: action.task.clone(),
             interval_ms: action
                 .meta("CRM_meta_interval")
                 .and_then(|text| text.parse().ok())

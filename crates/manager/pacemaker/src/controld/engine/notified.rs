@@ -6,6 +6,7 @@
 
 use std::collections::BTreeMap;
 
+use cib::task::Task;
 use xml::Element;
 
 use crate::controld::transition::action::GraphAction;
@@ -19,7 +20,8 @@ pub(super) struct Notified(BTreeMap<String, BTreeMap<String, (Element, u32)>>);
 
 /// `None` unless the action is a notification that precedes another action.
 fn parameters(action: &GraphAction) -> Option<&Element> {
-    let precedes = action.task() == "notify" && action.meta("CRM_meta_notify_type") == Some("pre");
+    let precedes =
+        action.task == Task::Notify && action.meta("CRM_meta_notify_type") == Some("pre");
     action.xml.child("attributes").filter(|_| precedes)
 }
 
@@ -28,7 +30,7 @@ impl Notified {
     pub fn admit(&mut self, action: &GraphAction) -> bool {
         let Some(resource) = action.resource() else { return true };
         let Some(parameters) = parameters(action) else {
-            if !matches!(action.task(), "monitor" | "cancel") {
+            if !matches!(action.task, Task::Monitor | Task::Cancel) {
                 self.0.remove(resource);
             }
             return true;

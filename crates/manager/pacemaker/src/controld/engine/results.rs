@@ -2,6 +2,9 @@
 //!
 //! Source: `spec/pacemaker-cluster.md` §6.7.
 
+use cib::history::Entry;
+use cib::task::{OpKey, OpKeyParts};
+
 use super::*;
 use crate::controld::transition::action::{Removal, Removed};
 use crate::controld::transition::diff::{self, Attribute, Reaction};
@@ -24,8 +27,12 @@ impl EngineHandler<'_> {
         for reaction in diff::reactions(diff) {
             match reaction {
                 Reaction::OpRemoved { node, rsc, op } => {
-                    if !only_awaited || self.engine.transitions.cancellation(&node, &op).is_some() {
-                        self.op_removed(node, rsc, &op);
+                    // The entry of a recurring operation has its operation key as id.
+                    let op_key = OpKey::from(op.as_str());
+                    match self.engine.transitions.cancellation(&node, &op_key) {
+                        Some(cancellation) => self.on_cancelled(cancellation, &node, &op_key),
+                        None if only_awaited => {}
+                        None => self.on_entry_removed(node, rsc, &op),
                     }
                 }
                 Reaction::Event { op, .. } if only_awaited && !self.awaits(&op) => {}
@@ -119,21 +126,23 @@ impl EngineHandler<'_> {
         key.is_some_and(|key| transitions.graph(key.transition).awaits(te_uuid, &key))
     }
 
-    fn op_removed(&mut self, node: String, rsc: String, op: &str) {
-        if let Some(id) = self.engine.transitions.cancellation(&node, op) {
-            let text = format!(
-                "Cancellation of {op} on {} confirmed | action {}",
-                self.name_of_uuid(&node),
-                id.action
-            );
-            self.cx.log(Priority::Info, text);
-            self.engine.confirm(id);
-            return;
-        }
-        let is_failure = op.strip_prefix(rsc.as_str()) == Some("_last_failure_0");
+    /// Confirms a cancellation, because the operation's history entry has been removed.
+    fn on_cancelled(&mut self, cancellation: ActionId, node: &str, op_key: &OpKey) {
+        let text = format!(
+            "Cancellation of {op_key} on {} confirmed | action {}",
+            self.name_of_uuid(node),
+            cancellation.action
+        );
+        self.cx.log(Priority::Info, text);
+        self.engine.confirm(cancellation);
+    }
+
+    /// Handles the removal of a history entry that no running action cancels.
+    fn on_entry_removed(&mut self, node: String, rsc: String, entry_id: &str) {
+        let is_failure = entry_id.strip_prefix(rsc.as_str()) == Some("_last_failure_0");
         let removal = Removal { node, rsc, what: Removed::Failure };
         if !is_failure || !self.engine.transitions.latest_mut().take_expected_removal(&removal) {
-            self.count_event(op, &removal.node, true);
+            self.count_event(entry_id, &removal.node, true);
             self.abort("Resource operation removal");
         } else {
             // The last plan may have read the CIB before this removal.
@@ -173,11 +182,11 @@ impl EngineHandler<'_> {
         let graph = self.engine.transitions.graph(record.key.transition);
         let kind = graph.classify(&self.cx.setup.te_uuid, &record);
         // The removal of the operation's entry may have confirmed its cancellation already.
-        if op.get("operation") == Some("cancel") && !self.awaits(op) {
+        if Entry(op).task() == Task::Cancel && !self.awaits(op) {
             return;
         }
         if matches!(kind, ResultKind::Unexpected(_) | ResultKind::Cancelled) {
-            self.count_event(&record.op_key, node, false);
+            self.count_event(record.op_key.as_str(), node, false);
         }
         let mut ignores = false;
         match kind {
@@ -218,7 +227,7 @@ impl EngineHandler<'_> {
         let Some(action) = graph.action_mut(id) else { return };
         // Executors of Quorate 0.3.0 report failed notifications. The CIB does not record them, so
         // the next transition would be the same.
-        let has_notified = action.task() == "notify"
+        let has_notified = action.task == Task::Notify
             && !matches!(record.status, status::INVALID | status::NOT_CONNECTED);
         action.failed |= record.is_failure() && !ignores_failure && !has_notified;
         let (failed, node) = (action.failed, action.on_node().to_owned());
@@ -264,18 +273,15 @@ impl EngineHandler<'_> {
     /// Updates the fail count and the last-failure time after a failed operation. With `ignore`
     /// (`on-fail=ignore`), only the time is updated.
     fn count_failure(&mut self, node: &str, record: &Record, ignore: bool) {
-        let Some((rsc, task)) = split_key(&record.op_key) else { return };
+        let Some(OpKeyParts { resource: rsc, task, .. }) = record.op_key.parts() else { return };
         let (rc, interval) = (record.rc, record.interval_ms);
-        let value = if interval != 0 || matches!(task, "promote" | "demote") {
-            "value++"
-        } else if task == "start" {
-            offset(&self.engine.graph().failed_start_offset)
-        } else if task == "stop" {
-            offset(&self.engine.graph().failed_stop_offset)
-        } else if record.key.transition == -1 {
-            "value++"
-        } else {
-            return;
+        let value = match task {
+            _ if interval != 0 => "value++",
+            Task::Promote | Task::Demote => "value++",
+            Task::Start => offset(&self.engine.graph().failed_start_offset),
+            Task::Stop => offset(&self.engine.graph().failed_stop_offset),
+            _ if record.key.transition == -1 => "value++",
+            _ => return,
         };
         let host = self.name_of_uuid(node);
         let text = format!(
@@ -323,20 +329,6 @@ impl EngineHandler<'_> {
     }
 }
 
-/// `RSC_TASK_INTERVAL` split into resource and task.
-fn split_key(key: &str) -> Option<(&str, &str)> {
-    let (rest, interval) = key.rsplit_once('_')?;
-    if !interval.bytes().all(|byte| byte.is_ascii_digit()) || interval.is_empty() {
-        return None;
-    }
-    for task in ["migrate_to", "migrate_from"] {
-        if let Some(rsc) = rest.strip_suffix(task).and_then(|rest| rest.strip_suffix('_')) {
-            return Some((rsc, task));
-        }
-    }
-    rest.rsplit_once('_')
-}
-
 /// Converts the graph's `failed-start-offset` or `failed-stop-offset` to the fail count value to
 /// send to the attribute manager.
 fn offset(text: &str) -> &'static str {
@@ -344,23 +336,5 @@ fn offset(text: &str) -> &'static str {
         "1" => "value++",
         "0" => "0",
         _ => "INFINITY",
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn operation_keys_are_split_from_the_right() {
-        for (key, expected) in [
-            ("a_start_0", Some(("a", "start"))),
-            ("web_1_monitor_10000", Some(("web_1", "monitor"))),
-            ("x_migrate_to_0", Some(("x", "migrate_to"))),
-            ("x_start_", None),
-            ("x", None),
-        ] {
-            assert_eq!(split_key(key), expected, "{key}");
-        }
     }
 }

@@ -10,7 +10,7 @@ impl EngineHandler<'_> {
     /// Records the actions of the finished graph.
     pub(super) fn count_transition(&mut self, transition: i32) {
         let graph = self.engine.transitions.graph(transition);
-        let fenced = graph.actions().any(|action| action.task() == "stonith");
+        let fenced = graph.actions().any(|action| action.task == Task::Fence);
         let occurrences: Vec<Occurrence> = graph
             .actions()
             .filter(|action| !fenced && action.kind != Kind::Pseudo && action.confirmed)

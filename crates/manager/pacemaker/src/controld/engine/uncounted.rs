@@ -12,6 +12,7 @@ use std::collections::BTreeMap;
 use base::{Now, Time};
 use cib::history::Entry;
 use cib::patch;
+use cib::task::Task;
 use xml::Element;
 
 use crate::controld::clock::TOLERANCE;
@@ -128,8 +129,7 @@ impl UncountedFailures {
             let age = now.mono.since(*at).as_secs();
             prolong(cib, node, op, now.unix_seconds.saturating_sub_unsigned(age));
         }
-        for ((node, _), op) in self.missed.iter().filter(|it| it.1.get("operation") == Some("stop"))
-        {
+        for ((node, _), op) in self.missed.iter().filter(|(_, op)| Entry(op).task() == Task::Stop) {
             prolong(cib, node, op, now.unix_seconds);
         }
     }

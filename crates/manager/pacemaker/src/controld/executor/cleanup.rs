@@ -13,14 +13,14 @@ impl Executor {
 
     pub(super) fn cancel_recurring(&mut self, rsc: &str) {
         let recurring = self.pending.of(rsc).filter(|pending| pending.op.interval_ms > 0);
-        let keys: Vec<String> = recurring.map(|pending| pending.op.op_key()).collect();
+        let keys: Vec<OpKey> = recurring.map(|pending| pending.op.op_key()).collect();
         for key in keys {
             self.end_recurring(rsc, &key);
         }
     }
 
     /// Cancels a recurring operation in the executor daemon or on a remote connection.
-    pub(super) fn end_recurring(&mut self, rsc: &str, key: &str) {
+    pub(super) fn end_recurring(&mut self, rsc: &str, key: &OpKey) {
         let Some(pending) = self.pending.find_mut(rsc, key) else { return };
         // A second request would fail, possibly before the events of the operation have arrived.
         if std::mem::replace(&mut pending.is_cancelling, true) {
@@ -28,7 +28,7 @@ impl Executor {
         }
         let op = pending.op.clone();
         if self.is_connection(rsc) {
-            self.output(Output::CancelConnection(rsc.to_owned(), key.to_owned()));
+            self.output(Output::CancelConnection(rsc.to_owned(), key.clone()));
             // A connection sends no cancellation result.
             return self.forget(op.call_id);
         }
@@ -70,7 +70,7 @@ impl Executor {
             return;
         };
         let interval = meta_ms(&params, "CRM_meta_interval");
-        let key = format!("{}_{task}_{interval}", info.id);
+        let key = OpKey::new(&info.id, &Task::from(task.as_str()), interval);
         let Some(pending) = self.pending.find_mut(&info.id, &key) else {
             let text = format!("Operation {key} is not active; treating it as cancelled");
             self.log(Priority::Info, text);
@@ -81,13 +81,13 @@ impl Executor {
     }
 
     /// Removes an operation's entry from the CIB, and that of a recurring one also from memory.
-    pub(super) fn erase_entry(&mut self, rsc: &str, key: &str, requester: Option<Requester>) {
+    pub(super) fn erase_entry(&mut self, rsc: &str, key: &OpKey, requester: Option<Requester>) {
         let state = self.resources.get_mut(rsc);
         let is_recorded = state.is_some_and(|state| state.recurring.remove(key).is_some());
         let xpath = format!("{}/lrm_rsc_op[@id='{key}']", self.path_of(rsc));
         let kind = match requester {
             Some(requester) => {
-                let (key, rsc) = (key.to_owned(), rsc.to_owned());
+                let (key, rsc) = (key.clone(), rsc.to_owned());
                 CibRequestKind::Erased { key, rsc, requester, is_recorded }
             }
             None => CibRequestKind::Plain("cancelled operation"),
@@ -113,7 +113,7 @@ impl Executor {
     pub(super) fn acknowledge_cancellation(&mut self, rsc: &str, requester: &Requester) {
         let op = OpRecord {
             rsc: rsc.to_owned(),
-            task: "cancel".to_owned(),
+            task: Task::Cancel,
             call_id: self.fake_call_id(rsc),
             key: requester.key.clone(),
             run_time: self.now.unix_seconds,
@@ -218,7 +218,7 @@ impl Executor {
     fn deletion_result(&self, rsc: &str, requester: &Requester) -> OpRecord {
         OpRecord {
             rsc: rsc.to_owned(),
-            task: "delete".to_owned(),
+            task: Task::Delete,
             call_id: NO_CALL,
             key: requester.key.clone(),
             run_time: self.now.unix_seconds,
@@ -242,7 +242,7 @@ impl Executor {
                 self.unregister(&rsc, Call::Reprobe { rsc: rsc.clone() });
             }
         }
-        self.output(Output::Attribute("probe_complete", None));
+        self.output(Output::Attribute(PROBES_COMPLETE, None));
     }
 
     /// Clears a resource's last failure. If its monitor still fails, the failure is reported again.
@@ -261,7 +261,7 @@ impl Executor {
         info: RscInfo,
         requester: &Requester,
     ) {
-        let mut op = self.new_op(data, &info, "asyncmon");
+        let mut op = self.new_op(data, &info, Task::Asyncmon);
         op.interval_ms = 0;
         let state = self.resources.entry(info.id.clone()).or_default();
         state.info = info.clone();
@@ -285,7 +285,7 @@ impl Executor {
         &mut self,
         data: &Element,
         info: &RscInfo,
-        task: &str,
+        task: Task,
         requester: &Requester,
     ) {
         let mut op = self.new_op(data, info, task);

@@ -15,6 +15,7 @@ use std::time::Duration;
 
 use base::log::Priority;
 use base::{Now, Time};
+use cib::task::{OpKey, Task};
 
 use super::super::output::ConnectAttempt;
 use super::history::{OpRecord, status};
@@ -152,7 +153,7 @@ struct Monitor {
 enum Job {
     Once(OpRecord),
     /// The operation key of an entry in `monitors`.
-    Recurring(String),
+    Recurring(OpKey),
 }
 
 /// The minimum time between two reports of a lost link. It lets the first report reach the DC, and
@@ -171,7 +172,7 @@ pub struct Connection {
     n_links: u64,
     queue: VecDeque<Job>,
     current: Option<Current>,
-    monitors: BTreeMap<String, Monitor>,
+    monitors: BTreeMap<OpKey, Monitor>,
     /// A monitor that was active when the link broke.
     last_monitor: Option<OpRecord>,
     takeover: Takeover,
@@ -262,13 +263,13 @@ impl Connection {
     pub fn handle_request(&mut self, now: Now, op: OpRecord) {
         self.now = now;
         // A new DC's stop must not wait until a start has made its last attempt.
-        if op.task == "stop"
-            && let Some(start) = self.current.take_if(|current| current.op.task == "start")
+        if op.task == Task::Stop
+            && let Some(start) = self.current.take_if(|current| current.op.task == Task::Start)
         {
             self.close();
             self.end(start.op, status::CANCELLED, 1, "A stop has superseded the start");
         }
-        if op.task != "monitor" || op.interval_ms == 0 {
+        if op.task != Task::Monitor || op.interval_ms == 0 {
             self.queue.push_back(Job::Once(op));
             return self.run_queue();
         }
@@ -286,11 +287,11 @@ impl Connection {
     }
 
     /// Cancels a recurring monitor.
-    pub fn cancel(&mut self, now: Now, key: &str) {
+    pub fn cancel(&mut self, now: Now, key: &OpKey) {
         self.now = now;
         self.monitors.remove(key);
         let is_current =
-            |current: &mut Current| current.op.interval_ms > 0 && current.op.op_key() == key;
+            |current: &mut Current| current.op.interval_ms > 0 && current.op.op_key() == *key;
         self.current.take_if(is_current);
         self.run_queue();
     }
@@ -321,8 +322,8 @@ impl Connection {
     fn begin(&mut self, op: OpRecord) {
         let timeout = Duration::from_millis(op.timeout_ms.into());
         let deadline = self.now.mono + timeout;
-        let step = match op.task.as_str() {
-            "start" | "migrate_from" => {
+        let step = match op.task {
+            Task::Start | Task::MigrateFrom => {
                 self.takeover = Takeover::None;
                 self.is_guest = op.params.contains_key("CRM_meta_container");
                 if self.is_open() {
@@ -330,25 +331,25 @@ impl Connection {
                 }
                 Step::Connecting
             }
-            "stop" if self.takeover == Takeover::Expected && self.is_open() => {
+            Task::Stop if self.takeover == Takeover::Expected && self.is_open() => {
                 Step::HandingOver(self.now.mono + timeout / 2)
             }
-            "stop" => return self.stop(op),
-            "monitor" if !self.is_open() => {
+            Task::Stop => return self.stop(op),
+            Task::Monitor if !self.is_open() => {
                 let key = op.op_key();
                 self.end(op, status::DONE, 7, "Remote connection inactive");
                 self.monitors.remove(&key);
                 return;
             }
-            "monitor" => {
+            Task::Monitor => {
                 self.output(Output::Poke);
                 Step::Poked
             }
-            "migrate_to" => {
+            Task::MigrateTo => {
                 self.takeover = Takeover::Expected;
                 return self.end(op, status::DONE, 0, "");
             }
-            "reload" | "reload-agent" => return self.end(op, status::DONE, 0, ""),
+            Task::Reload | Task::ReloadAgent => return self.end(op, status::DONE, 0, ""),
             _ => return self.end(op, status::NOT_SUPPORTED, 3, "Unsupported operation"),
         };
         self.current = Some(Current { op, step, deadline });
@@ -395,7 +396,7 @@ impl Connection {
                 self.opened = now.mono;
                 self.report = report;
                 self.is_active = true;
-                let moved = op.task == "migrate_from";
+                let moved = op.task == Task::MigrateFrom;
                 self.output(Output::NodeEvent(if moved {
                     RemoteNodeEvent::Adopted
                 } else {
@@ -583,10 +584,10 @@ impl Connection {
         self.output(Output::NodeEvent(RemoteNodeEvent::Broken));
         let monitors = std::mem::take(&mut self.monitors);
         self.last_monitor = monitors.values().next().map(|monitor| monitor.op.clone());
-        let reported_at = |key: &str| monitors.get(key).and_then(|monitor| monitor.reported_at);
+        let reported_at = |key: &OpKey| monitors.get(key).and_then(|monitor| monitor.reported_at);
         let epoch = self.now.unix_seconds;
         let mut is_reported = false;
-        let mut poked = String::new();
+        let mut poked = None;
         match self.current.take() {
             // A stop was only waiting for the migration to finish.
             Some(Current { op, step: Step::HandingOver(_), .. }) => {
@@ -594,12 +595,12 @@ impl Connection {
                 return self.run_queue();
             }
             Some(Current { op, step: Step::Poked, .. }) => {
-                poked = op.op_key();
+                let key = poked.insert(op.op_key());
                 let outcome = (monitor_result.0, 1);
                 self.output(Output::Result(result(
                     op,
                     epoch,
-                    reported_at(&poked),
+                    reported_at(key),
                     outcome,
                     monitor_result.1,
                 )));
@@ -614,11 +615,11 @@ impl Connection {
         self.output(Output::Log(Priority::Error, text));
         self.loss_reported_at = self.now.mono;
         if self.is_in_maintenance {
-            self.stop(self.synthetic_op("stop"));
+            self.stop(self.synthetic_op(Task::Stop));
             return self.run_queue();
         }
         for (key, monitor) in &monitors {
-            if *key != poked {
+            if Some(key) != poked.as_ref() {
                 let op = monitor.op.clone();
                 let outcome = (status::ERROR, 1);
                 self.output(Output::Result(result(
@@ -633,15 +634,15 @@ impl Connection {
         }
         if !is_reported {
             // There is no monitor to fail, so report a failed probe.
-            let probe = self.synthetic_op("monitor");
+            let probe = self.synthetic_op(Task::Monitor);
             self.output(Output::Result(result(probe, epoch, None, (status::ERROR, 1), reason)));
         }
         self.run_queue();
     }
 
     /// An operation that the DC did not request.
-    fn synthetic_op(&self, task: &str) -> OpRecord {
-        OpRecord { rsc: self.node.clone(), task: task.to_owned(), ..OpRecord::default() }
+    fn synthetic_op(&self, task: Task) -> OpRecord {
+        OpRecord { rsc: self.node.clone(), task, ..OpRecord::default() }
     }
 
     /// Call when a request arrives for a broken link. The failure may have expired since; unless it
@@ -657,7 +658,7 @@ impl Connection {
             return;
         }
         self.loss_reported_at = now.mono;
-        let monitor = self.last_monitor.clone().unwrap_or_else(|| self.synthetic_op("monitor"));
+        let monitor = self.last_monitor.clone().unwrap_or_else(|| self.synthetic_op(Task::Monitor));
         let reason = "No connection to the remote executor";
         self.output(Output::Result(result(
             monitor,

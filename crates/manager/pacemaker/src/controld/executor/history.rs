@@ -7,6 +7,8 @@ use std::collections::BTreeMap;
 
 use cib::digest::{Escaping, ParameterDigest};
 use cib::history::{Code, Entry};
+use cib::task::{OpKey, Task};
+use scheduler::text::notify_key;
 use xml::Element;
 
 use super::super::transition::key::Key;
@@ -62,7 +64,7 @@ impl RscInfo {
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct OpRecord {
     pub rsc: String,
-    pub task: String,
+    pub task: Task,
     /// 0 for one-shot operations.
     pub interval_ms: u32,
     pub timeout_ms: u32,
@@ -97,7 +99,7 @@ impl OpRecord {
         let entry = Entry(entry);
         OpRecord {
             rsc: rsc.to_owned(),
-            task: entry.task_name().unwrap_or("").to_owned(),
+            task: entry.task(),
             interval_ms: entry.interval_ms(),
             call_id: entry.call().and_then(|call| call.try_into().ok()).unwrap_or(-1),
             rc: entry.code().unwrap_or(Code::Error).number(),
@@ -109,9 +111,12 @@ impl OpRecord {
         }
     }
 
-    /// `RSC_TASK_INTERVAL`.
-    pub fn op_key(&self) -> String {
-        format!("{}_{}_{}", self.rsc, self.task, self.interval_ms)
+    pub fn op_key(&self) -> OpKey {
+        OpKey::new(&self.rsc, &self.task, self.interval_ms)
+    }
+
+    pub fn is_probe(&self) -> bool {
+        self.task == Task::Monitor && self.interval_ms == 0
     }
 
     /// The entry's `last-rc-change`.
@@ -121,7 +126,7 @@ impl OpRecord {
 
     /// The operation's name in logs.
     pub fn describe(&self) -> &str {
-        if self.task == "monitor" && self.interval_ms == 0 { "probe" } else { &self.task }
+        if self.is_probe() { "probe" } else { self.task.as_str() }
     }
 
     /// The expected result.
@@ -153,12 +158,17 @@ impl OpRecord {
     }
 
     /// A completed reload is recorded as a start, any other reload as a monitor.
-    fn recorded_task(&self) -> &str {
-        match self.task.as_str() {
-            "reload" | "reload-agent" if self.status == status::DONE => "start",
-            "reload" | "reload-agent" => "monitor",
-            task => task,
+    fn recorded_task(&self) -> &Task {
+        match &self.task {
+            task if !task.is_reload() => task,
+            _ if self.status == status::DONE => &Task::Start,
+            _ => &Task::Monitor,
         }
+    }
+
+    /// The operation key in its history entries.
+    fn recorded_key(&self) -> OpKey {
+        OpKey::new(&self.rsc, self.recorded_task(), self.interval_ms)
     }
 
     /// The `transition-magic` for a transition key.
@@ -177,18 +187,15 @@ impl OpRecord {
             return ids;
         }
         if self.interval_ms > 0 {
-            return vec![format!("{rsc}_{}_{}", self.recorded_task(), self.interval_ms)];
+            return vec![self.recorded_key().to_string()];
         }
-        vec![match self.task.as_str() {
-            "notify" => {
+        vec![match self.task {
+            Task::Notify => {
                 let meta = |name: &str| self.params.get(name).map_or("", String::as_str);
-                format!(
-                    "{rsc}_{}_notify_{}_0",
-                    meta("CRM_meta_notify_type"),
-                    meta("CRM_meta_notify_operation")
-                )
+                notify_key(rsc, meta("CRM_meta_notify_type"), meta("CRM_meta_notify_operation"))
+                    .to_string()
             }
-            "migrate_to" | "migrate_from" => format!("{rsc}_{}_0", self.task),
+            Task::MigrateTo | Task::MigrateFrom => self.op_key().to_string(),
             _ => format!("{rsc}_last_0"),
         }]
     }
@@ -211,12 +218,11 @@ impl OpRecord {
             }
             .to_string(),
         };
-        let task = self.recorded_task();
         let has_reason = self.did_fail() || self.is_degraded_monitor();
         let mut op = Element::new("lrm_rsc_op")
             .with("id", "")
-            .with("operation_key", format!("{}_{task}_{}", self.rsc, self.interval_ms))
-            .with("operation", task)
+            .with("operation_key", self.recorded_key().as_str())
+            .with("operation", self.recorded_task().as_str())
             .with("crm-debug-origin", origin)
             .with(
                 "crm_feature_set",
@@ -235,7 +241,7 @@ impl OpRecord {
             op.set("exec-time", self.exec_time.to_string());
             op.set("queue-time", self.queue_time.to_string());
         }
-        if matches!(self.task.as_str(), "migrate_to" | "migrate_from") {
+        if self.task.is_migration() {
             for (meta, name) in [
                 ("CRM_meta_migrate_source", "migrate_source"),
                 ("CRM_meta_migrate_target", "migrate_target"),
@@ -307,8 +313,8 @@ impl OpRecord {
 }
 
 /// Whether an operation is recorded in the CIB.
-pub fn is_recordable(task: &str) -> bool {
-    !matches!(task, "cancel" | "delete" | "notify" | "meta-data")
+pub fn is_recordable(task: &Task) -> bool {
+    !matches!(task, Task::Cancel | Task::Delete | Task::Notify | Task::MetaData)
 }
 
 /// Formats a list like `"  a b  "`, as Pacemaker 2.1.5 does.

@@ -5,6 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use cib::task::Task;
+
 use xml::Element;
 
 /// Parameters treated as private if the agent marks none.
@@ -32,9 +34,9 @@ impl Metadata {
             version.is_some_and(|version| base::value::compare_versions(&version, "1.1").is_ge());
         let mut found = Metadata::default();
         for action in document.children_named("actions").flat_map(|a| a.children_named("action")) {
-            match action.get("name") {
-                Some("reload-agent") if is_1_1 => found.reload_agent = true,
-                Some("reload") if !is_1_1 => found.reload_legacy = true,
+            match Task::from_attribute(action.get("name")) {
+                Task::ReloadAgent if is_1_1 => found.reload_agent = true,
+                Task::Reload if !is_1_1 => found.reload_legacy = true,
                 _ => {}
             }
         }

@@ -28,11 +28,13 @@ mod tests;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
+use agents::class::Class;
 use base::log::Priority;
 use base::{Now, Time};
 use cib::connections;
 use cib::digest::Escaping;
 use cib::history::cmp_calls;
+use cib::task::{OpKey, Task};
 use pacemaker_client::execd::attributes;
 use xml::Element;
 
@@ -42,7 +44,7 @@ use cleared::ClearedFailures;
 use history::{OpRecord, RscInfo, status};
 use metadata::{Cache, Metadata};
 use pending::InProgress;
-use request::{Request, Task, meta_ms, parameters};
+use request::{Request, RequestKind, meta_ms, parameters};
 use start_params::StartParams;
 
 /// A start re-reads the metadata in case the agent was replaced, unless the cached copy is newer
@@ -58,6 +60,9 @@ const EINPROGRESS: i32 = -115;
 
 /// The placeholder call id for results that did not come from the daemon.
 const NO_CALL: i32 = 999_999_999;
+
+/// The node attribute that is set once all probes of the node are complete.
+pub const PROBES_COMPLETE: &str = "probe_complete";
 
 const NO_OPERATION: &str =
     "Ignoring a resource request that names no operation. Report this as a bug in its sender";
@@ -105,7 +110,7 @@ pub enum Output {
     /// [`Executor::connection_result`]. The string is the action's `shutdown-lock`.
     Connection(OpRecord, Option<String>),
     /// Cancel a connection's recurring operation: node name and operation key.
-    CancelConnection(String, String),
+    CancelConnection(String, OpKey),
     /// The connection resource was deleted.
     RemoveConnection(String),
     Cib(CibRequestKind, CibRequest),
@@ -132,7 +137,7 @@ pub enum CibRequestKind {
     /// A dry run that checks whether a user may delete a resource's history.
     DeleteAllowed { rsc: String, requester: Requester },
     /// Removes the entry of a cancelled operation. Without `is_recorded`, there may be none.
-    Erased { key: String, rsc: String, requester: Requester, is_recorded: bool },
+    Erased { key: OpKey, rsc: String, requester: Requester, is_recorded: bool },
 }
 
 #[derive(Debug, Default)]
@@ -144,7 +149,7 @@ struct ResourceState {
     /// The latest failure.
     failed: Option<OpRecord>,
     /// The latest successful result of each recurring operation, by operation key.
-    recurring: BTreeMap<String, OpRecord>,
+    recurring: BTreeMap<OpKey, OpRecord>,
     start_params: StartParams,
     /// The highest call id so far.
     last_call: i32,
@@ -330,39 +335,40 @@ impl Executor {
     /// If `refusal` is set, new operations are rejected with that reason.
     pub fn handle_request(&mut self, now: Now, request: Request, refusal: Option<&'static str>) {
         self.now = now;
-        let Request { task, data, info, requester, user } = request;
+        let Request { kind, data, info, requester, user } = request;
         let Some(info) = info else {
-            let text = match &task {
-                Task::Complete => {
-                    return self.output(Output::Attribute("probe_complete", Some("true")));
+            let text = match &kind {
+                RequestKind::Complete => {
+                    return self.output(Output::Attribute(PROBES_COMPLETE, Some("true")));
                 }
-                Task::Reprobe => return self.reprobe_all(),
-                Task::Nothing => NO_OPERATION.to_owned(),
-                task => format!(
-                    "Ignoring a {task} request with an invalid resource definition. Report this as \
-                     a bug in its sender"
+                RequestKind::Reprobe => return self.reprobe_all(),
+                RequestKind::Nothing => NO_OPERATION.to_owned(),
+                kind => format!(
+                    "Ignoring a {} request with an invalid resource definition. Report this as a \
+                     bug in its sender",
+                    kind.task()
                 ),
             };
             return self.log(Priority::Error, text);
         };
-        match task {
-            Task::Fail if user.is_some() => self.deny(&data, &info, "fail", &requester),
-            Task::Fail => self.simulate_failure(&data, info, &requester),
-            Task::Complete => self.output(Output::Attribute("probe_complete", Some("true"))),
-            Task::Reprobe => self.reprobe_all(),
-            Task::Delete => match user {
+        match kind {
+            RequestKind::Fail if user.is_some() => self.deny(&data, &info, Task::Fail, &requester),
+            RequestKind::Fail => self.simulate_failure(&data, info, &requester),
+            RequestKind::Complete => self.output(Output::Attribute(PROBES_COMPLETE, Some("true"))),
+            RequestKind::Reprobe => self.reprobe_all(),
+            RequestKind::Delete => match user {
                 None => self.delete_resource(&info, Some(requester)),
                 Some(user) => self.check_delete_permission(&info, user, requester),
             },
-            Task::Cancel => self.cancel(&data, &info, requester),
-            Task::Run(operation) => {
-                let op = self.new_op(&data, &info, &operation);
+            RequestKind::Cancel => self.cancel(&data, &info, requester),
+            RequestKind::Run(task) => {
+                let op = self.new_op(&data, &info, task);
                 match refusal.or_else(|| self.resolve_cleanup_conflict(&op)) {
                     Some(reason) => self.refuse(op, &requester, (status::INVALID, reason)),
                     None => self.execute(op, &data, info),
                 }
             }
-            Task::Nothing => {
+            RequestKind::Nothing => {
                 self.log(Priority::Error, NO_OPERATION);
             }
         }
@@ -372,16 +378,16 @@ impl Executor {
     pub fn request_unreachable(&mut self, now: Now, request: &Request, reason: &'static str) {
         self.now = now;
         let Some(info) = &request.info else { return };
-        let op = self.new_op(&request.data, info, &request.task.to_string());
+        let op = self.new_op(&request.data, info, request.kind.task());
         self.refuse(op, &request.requester, (status::NOT_CONNECTED, reason));
     }
 
-    fn new_op(&self, data: &Element, info: &RscInfo, operation: &str) -> OpRecord {
+    fn new_op(&self, data: &Element, info: &RscInfo, task: Task) -> OpRecord {
         let mut params = parameters(data.child("attributes"));
         params.remove("CRM_meta_op_target_rc");
         let interval_ms = meta_ms(&params, "CRM_meta_interval");
         let mut timeout_ms = meta_ms(&params, "CRM_meta_timeout");
-        if info.class == "stonith"
+        if info.class == Class::Stonith.as_str()
             && interval_ms > 0
             && let Some(ms) = params
                 .get("pcmk_monitor_timeout")
@@ -394,7 +400,7 @@ impl Executor {
         }
         OpRecord {
             rsc: info.id.clone(),
-            task: operation.to_owned(),
+            task,
             interval_ms,
             timeout_ms,
             start_delay_ms: meta_ms(&params, "CRM_meta_start_delay"),
@@ -433,20 +439,19 @@ impl Executor {
     fn execute(&mut self, mut op: OpRecord, data: &Element, info: RscInfo) {
         let rsc = info.id.clone();
         let agent_key = info.agent_key();
-        let operation = &*op.task.clone();
-        if op.interval_ms == 0 && history::is_recordable(operation) {
+        if op.interval_ms == 0 && history::is_recordable(&op.task) {
             self.unprobed.remove(&rsc);
         }
         let lock = data.get("shutdown-lock").map(str::to_owned);
-        if matches!(operation, "reload" | "reload-agent") {
+        if op.task.is_reload() {
             let legacy = self
                 .metadata
                 .get(&agent_key)
                 .and_then(Option::as_ref)
                 .is_some_and(|metadata| metadata.reload_legacy && !metadata.reload_agent);
-            op.task = if legacy { "reload" } else { "reload-agent" }.to_owned();
+            op.task = if legacy { Task::Reload } else { Task::ReloadAgent };
         }
-        self.request_metadata(&info, operation, &agent_key);
+        self.request_metadata(&info, &op.task, &agent_key);
         let is_connection = info.is_connection();
         let state = self.resources.entry(rsc.clone()).or_default();
         state.info = info.clone();
@@ -456,8 +461,8 @@ impl Executor {
             self.register(&info);
         }
         // Keep monitoring a connection while it migrates, so that a failure is noticed.
-        let keeps_running =
-            matches!(operation, "monitor" | "notify") || is_connection && operation == "migrate_to";
+        let keeps_running = matches!(op.task, Task::Monitor | Task::Notify)
+            || is_connection && op.task == Task::MigrateTo;
         if op.interval_ms == 0 && !keeps_running {
             self.cancel_recurring(&rsc);
         }
@@ -560,24 +565,18 @@ impl Executor {
 
     // --- agents' meta-data --------------------------------------------------------------------
 
-    fn request_metadata(&mut self, info: &RscInfo, operation: &str, key: &str) {
-        let wanted = matches!(
-            operation,
-            "start"
-                | "monitor"
-                | "promote"
-                | "demote"
-                | "reload"
-                | "reload-agent"
-                | "migrate_to"
-                | "migrate_from"
-                | "notify"
-        );
+    fn request_metadata(&mut self, info: &RscInfo, task: &Task, key: &str) {
+        let wanted = task.is_reload()
+            || task.is_migration()
+            || matches!(
+                task,
+                Task::Start | Task::Monitor | Task::Promote | Task::Demote | Task::Notify
+            );
         let read = self.metadata_read.get(key);
         if !wanted
             || read.is_some_and(|at| self.now.mono.since(*at) < METADATA_FRESH)
-            || !matches!(info.class.as_str(), "ocf" | "stonith")
-            || (operation != "start" && self.metadata.contains_key(key))
+            || ![Class::Ocf, Class::Stonith].iter().any(|class| info.class == class.as_str())
+            || (*task != Task::Start && self.metadata.contains_key(key))
             || !self.metadata_pending.insert(key.to_owned())
         {
             return;

@@ -1,7 +1,9 @@
 //! Pending operations, indexed by call id and by resource. A recurring monitor stays pending, so
-//! there can be many, and lookups must not scan them all. `key` is always an operation key.
+//! there can be many, and lookups must not scan them all.
 
 use std::collections::{BTreeMap, BTreeSet};
+
+use cib::task::OpKey;
 
 use super::Pending;
 
@@ -50,12 +52,12 @@ impl InProgress {
         calls.filter_map(|call| self.by_call.get(call))
     }
 
-    pub(super) fn find_mut(&mut self, rsc: &str, key: &str) -> Option<&mut Pending> {
+    pub(super) fn find_mut(&mut self, rsc: &str, key: &OpKey) -> Option<&mut Pending> {
         let call = self.call_of(rsc, key)?;
         self.by_call.get_mut(&call)
     }
 
-    pub(super) fn remove_key(&mut self, rsc: &str, key: &str) -> Option<Pending> {
+    pub(super) fn remove_key(&mut self, rsc: &str, key: &OpKey) -> Option<Pending> {
         self.remove(self.call_of(rsc, key)?)
     }
 
@@ -64,8 +66,10 @@ impl InProgress {
         calls.iter().filter_map(|call| self.by_call.remove(call)).collect()
     }
 
-    fn call_of(&self, rsc: &str, key: &str) -> Option<i32> {
+    fn call_of(&self, rsc: &str, key: &OpKey) -> Option<i32> {
         let mut calls = self.by_resource.get(rsc)?.iter();
-        calls.find(|call| self.by_call.get(call).is_some_and(|p| p.op.op_key() == key)).copied()
+        calls
+            .find(|call| self.by_call.get(call).is_some_and(|pending| pending.op.op_key() == *key))
+            .copied()
     }
 }

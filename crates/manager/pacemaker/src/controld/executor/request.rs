@@ -3,17 +3,18 @@
 //! Source: `spec/pacemaker-cluster.md` §7.1, `spec/pacemaker-ipc.md` §8.4.
 
 use std::collections::BTreeMap;
-use std::fmt;
 
+use cib::task::Task;
 use xml::Element;
 
 use super::super::output::Requester;
 use super::history::RscInfo;
 
+/// What a request asks the executor to do.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Task {
+pub enum RequestKind {
     /// Run a resource operation.
-    Run(String),
+    Run(Task),
     /// Cancel a recurring operation.
     Cancel,
     /// Delete a resource and its history.
@@ -28,23 +29,24 @@ pub enum Task {
     Nothing,
 }
 
-impl fmt::Display for Task {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Task::Run(operation) => operation,
-            Task::Cancel => "cancel",
-            Task::Delete => "delete",
-            Task::Reprobe => "probe_again",
-            Task::Fail => "fail",
-            Task::Complete => "probe_complete",
-            Task::Nothing => "nothing",
-        })
+impl RequestKind {
+    /// The request's name in logs and in the result that rejects it.
+    pub fn task(&self) -> Task {
+        match self {
+            RequestKind::Run(task) => task.clone(),
+            RequestKind::Cancel => Task::Cancel,
+            RequestKind::Delete => Task::Delete,
+            RequestKind::Reprobe => Task::Reprobe,
+            RequestKind::Fail => Task::Fail,
+            RequestKind::Complete => Task::ProbeComplete,
+            RequestKind::Nothing => Task::from("nothing"),
+        }
     }
 }
 
 #[derive(Debug, Clone)]
 pub struct Request {
-    pub task: Task,
+    pub kind: RequestKind,
     /// The graph action, or its equivalent from a tool.
     pub data: Element,
     pub info: Option<RscInfo>,
@@ -54,19 +56,24 @@ pub struct Request {
 }
 
 impl Request {
-    /// `task` is the message's `crm_task`.
-    pub fn read(task: &str, data: Element, requester: Requester, user: Option<String>) -> Request {
-        let task = match (task, data.get("operation").unwrap_or("")) {
-            ("lrm_fail", _) => Task::Fail,
-            ("probe_again", _) | (_, "probe_again") => Task::Reprobe,
-            (_, "probe_complete") => Task::Complete,
-            ("lrm_delete", _) | (_, "delete") => Task::Delete,
-            (_, "cancel") => Task::Cancel,
-            (_, "") => Task::Nothing,
-            (_, operation) => Task::Run(operation.to_owned()),
+    /// `message_type` is the message's `crm_task`.
+    pub fn read(
+        message_type: &str,
+        data: Element,
+        requester: Requester,
+        user: Option<String>,
+    ) -> Request {
+        let kind = match (Task::from(message_type), Task::from_attribute(data.get("operation"))) {
+            _ if message_type == "lrm_fail" => RequestKind::Fail,
+            (Task::Reprobe, _) | (_, Task::Reprobe) => RequestKind::Reprobe,
+            (_, Task::ProbeComplete) => RequestKind::Complete,
+            (Task::DeleteHistory, _) | (_, Task::Delete) => RequestKind::Delete,
+            (_, Task::Cancel) => RequestKind::Cancel,
+            (_, task) if task.as_str().is_empty() => RequestKind::Nothing,
+            (_, task) => RequestKind::Run(task),
         };
         let info = rsc_info(&data);
-        Request { task, data, info, requester, user }
+        Request { kind, data, info, requester, user }
     }
 }
 

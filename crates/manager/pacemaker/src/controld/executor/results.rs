@@ -132,7 +132,7 @@ impl Executor {
         let known = self.pending.get(call_id).cloned();
         let op = OpRecord {
             rsc: text("lrmd_rsc_id").to_owned(),
-            task: text("lrmd_rsc_action").to_owned(),
+            task: Task::from(text("lrmd_rsc_action")),
             interval_ms: small("lrmd_rsc_interval"),
             timeout_ms: small("lrmd_timeout"),
             start_delay_ms: small("lrmd_rsc_start_delay"),
@@ -230,7 +230,7 @@ impl Executor {
     /// Whether `op` is a successful stop, and another follows: the DC repeats its request to a node
     /// that hangs. The history must not end the stop while the agent runs again.
     fn is_stopped_again(&self, op: &OpRecord) -> bool {
-        let is_stop = |op: &OpRecord| op.task == "stop";
+        let is_stop = |op: &OpRecord| op.task == Task::Stop;
         is_stop(op) && !op.did_fail() && self.pending.of(&op.rsc).any(|it| is_stop(&it.op))
     }
 
@@ -280,7 +280,7 @@ impl Executor {
         let Some(state) = self.resources.get_mut(&op.rsc) else { return };
         state.note_call(op.call_id);
         state.start_params.record_result(&op);
-        if op.task == "notify" {
+        if op.task == Task::Notify {
             return;
         }
         if op.did_fail() {
@@ -294,7 +294,7 @@ impl Executor {
             state.recurring.insert(op.op_key(), op);
             return;
         }
-        if op.task != "monitor" {
+        if op.task != Task::Monitor {
             state.recurring.clear();
         }
         state.last = Some(op);
@@ -318,8 +318,7 @@ impl Executor {
         // A shutdown lock is kept only if the resource was stopped, or a probe found it not running
         // (7). Any other final result clears it.
         let is_stopped = op.status == status::DONE
-            && ((op.task == "stop" && op.rc == 0)
-                || (op.task == "monitor" && op.interval_ms == 0 && op.rc == 7));
+            && ((op.task == Task::Stop && op.rc == 0) || (op.is_probe() && op.rc == 7));
         match lock {
             Some(lock) if is_stopped => resource.set("shutdown-lock", lock),
             Some(_) if op.status != status::PENDING => resource.set("shutdown-lock", "0"),
@@ -333,7 +332,7 @@ impl Executor {
         self.records.add(resource);
         self.send_history();
         // The failure has other ids than the pending entry, for which a later recovery would wait.
-        if op.did_fail() && matches!(op.task.as_str(), "migrate_to" | "migrate_from") {
+        if op.did_fail() && op.task.is_migration() {
             self.erase_entry(&op.rsc, &op.op_key(), None);
         }
     }
@@ -531,7 +530,7 @@ impl Executor {
     pub fn stop_monitors(&mut self, now: Now) {
         self.now = now;
         let recurring = self.pending.all().filter(|pending| pending.op.interval_ms > 0);
-        let all: Vec<(String, String)> =
+        let all: Vec<(String, OpKey)> =
             recurring.map(|pending| (pending.op.rsc.clone(), pending.op.op_key())).collect();
         for (rsc, key) in all {
             self.end_recurring(&rsc, &key);

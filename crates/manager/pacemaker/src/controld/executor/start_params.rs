@@ -7,6 +7,8 @@
 
 use std::collections::BTreeMap;
 
+use cib::task::Task;
+
 use super::history::{OpRecord, status};
 use super::request::is_meta;
 
@@ -22,10 +24,10 @@ fn instance_params(op: &OpRecord) -> Option<BTreeMap<String, String>> {
 impl StartParams {
     /// Saves the parameters of a start, and restores them for a stop or demote.
     pub(super) fn prepare(&mut self, op: &mut OpRecord) {
-        match op.task.as_str() {
+        match op.task {
             // Even a failed start may leave something that has to be stopped.
-            "start" | "migrate_from" => self.0 = instance_params(op),
-            "stop" | "demote" => {
+            Task::Start | Task::MigrateFrom => self.0 = instance_params(op),
+            Task::Stop | Task::Demote => {
                 if let Some(start_params) = &self.0 {
                     op.params.retain(|name, _| is_meta(name));
                     op.params.extend(start_params.clone());
@@ -39,14 +41,14 @@ impl StartParams {
         if op.status != status::DONE {
             return;
         }
-        match (op.task.as_str(), op.rc) {
-            ("reload" | "reload-agent", 0) => self.0 = instance_params(op),
+        match (&op.task, op.rc) {
+            (Task::Reload | Task::ReloadAgent, 0) => self.0 = instance_params(op),
             // A probe found a resource running (0) or promoted (8) that this controller did not
             // start.
-            ("monitor", 0 | 8) if op.interval_ms == 0 && self.0.is_none() => {
+            (Task::Monitor, 0 | 8) if op.interval_ms == 0 && self.0.is_none() => {
                 self.0 = instance_params(op)
             }
-            ("stop", 0) => self.0 = None,
+            (Task::Stop, 0) => self.0 = None,
             _ => {}
         }
     }
@@ -60,7 +62,7 @@ mod tests {
     /// the task `last` then runs with, if the configuration has only the parameter `new`.
     fn executed(steps: &[(&str, i32, &str)], last: &str) -> String {
         let op = |task: &str, params: &str| OpRecord {
-            task: task.to_owned(),
+            task: task.into(),
             params: params
                 .split_whitespace()
                 .map(|name| (name.to_owned(), "x".to_owned()))

@@ -1,6 +1,8 @@
 //! Handles the cleanup requests that need no executor: clearing failures, and deleting history
 //! directly from the CIB.
 
+use cib::task::OpKey;
+
 use super::*;
 use crate::controld::transition::key::Key;
 
@@ -32,7 +34,8 @@ impl OperationsHandler<'_> {
         let which = match (&operation, &interval) {
             (Some(operation), Some(interval)) => {
                 let ms = base::interval::parse_ms(interval).unwrap_or(0);
-                format!("@id='{rsc}_last_failure_0' and @operation_key='{rsc}_{operation}_{ms}'")
+                let key = OpKey::new(&rsc, &Task::from(operation.as_str()), ms);
+                format!("@id='{rsc}_last_failure_0' and @operation_key='{key}'")
             }
             _ => format!("@id='{rsc}_last_failure_0'"),
         };
@@ -95,7 +98,7 @@ impl OperationsHandler<'_> {
         };
         let op = OpRecord {
             rsc: rsc.to_owned(),
-            task: "delete".to_owned(),
+            task: Task::Delete,
             // The placeholder for a result that did not come from an executor.
             call_id: 999_999_999,
             rc,

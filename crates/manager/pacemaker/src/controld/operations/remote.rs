@@ -129,7 +129,7 @@ impl OperationsHandler<'_> {
         };
         self.delete_state("earlier state of a remote node", old, 0);
         // This update marks the node as remote in the attribute managers.
-        self.set_attribute(node, "probe_complete", None);
+        self.set_attribute(node, executor::PROBES_COMPLETE, None);
         self.announce_remote_state(node, true);
         let here =
             MembershipAttr::Ring.value(self.cx.feature_set.current(), Some(self.cx.unix_seconds()));

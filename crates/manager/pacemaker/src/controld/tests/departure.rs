@@ -12,7 +12,7 @@ impl Cluster {
     /// The tasks of the resource actions that the DC waits for.
     fn awaited(&self) -> Vec<String> {
         let running = self.nodes[0].core.transition().into_iter().flat_map(|it| it.1);
-        running.filter(|it| it.resource().is_some()).map(|it| it.task().to_owned()).collect()
+        running.filter(|it| it.resource().is_some()).map(|it| it.task.to_string()).collect()
     }
 
     /// Executes a graph next to the running ones.

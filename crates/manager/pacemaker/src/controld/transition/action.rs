@@ -5,6 +5,7 @@
 use std::time::Duration;
 
 use base::Time;
+use cib::task::Task;
 use xml::Element;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -21,6 +22,8 @@ pub enum Kind {
 pub struct GraphAction {
     pub id: i32,
     pub kind: Kind,
+    /// What it does. Many pseudo-actions have names of their own, such as `running`.
+    pub task: Task,
     pub xml: Element,
     /// How long it may take (start delay included).
     pub timeout: Duration,
@@ -66,6 +69,7 @@ impl GraphAction {
         Some(GraphAction {
             id: i32::try_from(number(xml, "id")?).ok()?,
             kind,
+            task: Task::from_attribute(xml.get("operation")),
             timeout: Duration::from_millis(timeout),
             executed: false,
             initiated_at: Time::ZERO,
@@ -83,10 +87,6 @@ impl GraphAction {
     /// An attribute of the action's `<attributes>`.
     pub fn meta(&self, name: &str) -> Option<&str> {
         self.xml.child("attributes")?.get(name)
-    }
-
-    pub fn task(&self) -> &str {
-        self.xml.get("operation").unwrap_or("")
     }
 
     /// The id of its resource. That of an anonymous clone's instance has no number.
@@ -121,29 +121,29 @@ impl GraphAction {
 
     /// Whether it promotes or demotes, or notifies of that.
     pub fn changes_role(&self) -> bool {
-        let task = self.meta("CRM_meta_notify_operation").unwrap_or(self.task());
-        matches!(task, "promote" | "demote")
+        let notified = self.meta("CRM_meta_notify_operation").map(Task::from);
+        matches!(notified.as_ref().unwrap_or(&self.task), Task::Promote | Task::Demote)
     }
 
     pub fn migrates(&self) -> bool {
-        matches!(self.task(), "migrate_to" | "migrate_from")
+        self.task.is_migration()
     }
 
     pub fn is_probe(&self) -> bool {
         self.kind == Kind::Resource
-            && self.task() == "monitor"
+            && self.task == Task::Monitor
             && meta_ms(&self.xml, "CRM_meta_interval") == 0
     }
 
     pub fn clears_failures(&self) -> bool {
-        self.task() == "clear_failcount"
+        self.task == Task::ClearFailcount
     }
 
     /// What the action removes from the history of its node, if it does.
     pub(super) fn removes(&self) -> Option<Removal> {
-        let what = match self.task() {
-            "delete" | "lrm_delete" => Removed::History,
-            _ if self.clears_failures() => Removed::Failure,
+        let what = match self.task {
+            Task::Delete | Task::DeleteHistory => Removed::History,
+            Task::ClearFailcount => Removed::Failure,
             _ => return None,
         };
         let rsc = self.xml.children().find(|child| child.has("type"))?.id()?;

@@ -12,6 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use base::Time;
+use cib::task::Task;
 use xml::Element;
 
 use super::action::{GraphAction, Kind, Removal, number, span};
@@ -474,7 +475,7 @@ impl Graph {
             }
             let before = lost.len();
             for action in &mut synapse.actions {
-                if action.kind == Kind::Pseudo || action.confirmed || action.task() == "stonith" {
+                if action.kind == Kind::Pseudo || action.confirmed || action.task == Task::Fence {
                     continue;
                 }
                 let routed = action.router() != action.on_node()
@@ -552,7 +553,7 @@ impl Graph {
 /// after probes. A probe that waits for other actions is left out, because it may wait for this one.
 fn promote_after_probes(synapses: &mut [Synapse]) {
     let resource = |action: &GraphAction| action.resource().map(str::to_owned);
-    let is_promotion = |action: &&GraphAction| action.task() == "promote";
+    let is_promotion = |action: &&GraphAction| action.task == Task::Promote;
     let promotions = synapses.iter().flat_map(|it| &it.actions).filter(is_promotion);
     let mut probes: BTreeMap<String, Vec<i32>> =
         promotions.filter_map(|it| Some((resource(it)?, Vec::new()))).collect();

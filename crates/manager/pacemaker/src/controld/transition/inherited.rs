@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use base::{Now, Time};
 use cib::history::Entry;
+use cib::task::Task;
 use scheduler::held::{Busy, Pending};
 use scheduler::text::base_id;
 use xml::Element;
@@ -41,11 +42,11 @@ impl Inherited {
         let input = scheduler::Input { now: now.unix_seconds, ..Default::default() };
         let state = scheduler::status(&Arc::new(cib.clone()), input.in_cluster(cib));
         // A join does not renew the history of a remote node, so its records may be outdated.
-        let is_awaited = |it: &Pending<'_>| {
-            it.task != "monitor"
-                && !own.contains(it.busy.resource)
-                && !state.is_remote_kind(it.node)
-                && state.is_reachable(it.node)
+        let is_awaited = |pending: &Pending<'_>| {
+            Task::from(pending.task) != Task::Monitor
+                && !own.contains(pending.busy.resource)
+                && !state.is_remote_kind(pending.node)
+                && state.is_reachable(pending.node)
         };
         for pending in Pending::all(&state).filter(is_awaited) {
             let Busy { resource, node, stops } = pending.busy;

@@ -3,6 +3,7 @@
 //! Source: `spec/pacemaker-cluster.md` §6.7.
 
 use cib::history::{Code, Entry};
+use cib::task::{OpKey, Task};
 use xml::Element;
 
 use super::action::GraphAction;
@@ -15,7 +16,7 @@ use crate::controld::executor::history::status;
 pub struct Record {
     /// Identifies the graph action.
     pub key: Key,
-    pub op_key: String,
+    pub op_key: OpKey,
     pub rc: i32,
     /// The execution status.
     pub status: i32,
@@ -42,7 +43,7 @@ impl Record {
         }
         Ok(Record {
             key: Key::parse(key).ok_or_else(|| RecordError::BadKey(key.to_owned()))?,
-            op_key: op.get("operation_key").unwrap_or("").to_owned(),
+            op_key: OpKey::from(op.get("operation_key").unwrap_or("")),
             rc: entry.code().unwrap_or(Code::Ok).without_degradation().number(),
             status: entry.status_number().unwrap_or(status::DONE),
             interval_ms: entry.interval_ms(),
@@ -113,9 +114,11 @@ impl Graph {
     }
 
     /// The running action that cancels a recurring operation.
-    pub fn cancellation(&self, node_id: &str, op_key: &str) -> Option<i32> {
+    pub fn cancellation(&self, node_id: &str, op_key: &OpKey) -> Option<i32> {
         let cancels = |action: &&GraphAction| {
-            action.task() == "cancel" && action.on_node_uuid() == node_id && action.key() == op_key
+            action.task == Task::Cancel
+                && action.on_node_uuid() == node_id
+                && action.key() == op_key.as_str()
         };
         self.running().find(cancels).map(|action| action.id)
     }

@@ -15,7 +15,8 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use base::{Now, Time};
-use scheduler::held::{Busy, is_stopping};
+use cib::task::OpKey;
+use scheduler::held::Busy;
 use scheduler::text::base_id;
 use xml::Element;
 
@@ -138,7 +139,7 @@ impl Transitions {
     }
 
     /// The running action that cancels a recurring operation.
-    pub fn cancellation(&self, node_id: &str, op_key: &str) -> Option<ActionId> {
+    pub fn cancellation(&self, node_id: &str, op_key: &OpKey) -> Option<ActionId> {
         self.active().find_map(|it| {
             Some(ActionId { transition: it.id, action: it.cancellation(node_id, op_key)? })
         })
@@ -194,7 +195,7 @@ impl Transitions {
             let Some(resource) = action.resource() else { continue };
             let ends = ["CRM_meta_migrate_source", "CRM_meta_migrate_target"];
             let ends = ends.into_iter().filter_map(|name| action.meta(name));
-            let own = Busy { resource, node: action.on_node(), stops: is_stopping(action.task()) };
+            let own = Busy { resource, node: action.on_node(), stops: action.task.is_stopping() };
             let busy =
                 [own].into_iter().chain(ends.map(|node| Busy { resource, node, stops: false }));
             all.extend(busy.filter(|it| seen.insert(*it)));

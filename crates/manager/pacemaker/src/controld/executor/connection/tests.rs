@@ -219,7 +219,7 @@ fn a_monitor_reports_its_first_success_and_then_only_failures() {
 fn a_cancelled_monitor_reports_nothing() {
     let mut fixture = Fixture::up();
     fixture.wait(10_000);
-    fixture.connection.cancel(fixture.now(), "rem1_monitor_10000");
+    fixture.connection.cancel(fixture.now(), &"rem1_monitor_10000".into());
     assert_eq!(fixture.handle_poke_reply(), [""; 0]);
     assert_eq!(fixture.wait(100_000), [""; 0]);
     assert_eq!(fixture.request("monitor"), ["poke"]);
@@ -312,7 +312,7 @@ fn a_stop_waits_for_the_takeover() {
     let mut fixture = Fixture::up();
     fixture.request("migrate_to");
     fixture.request("stop");
-    fixture.connection.cancel(fixture.now(), "rem1_monitor_10000");
+    fixture.connection.cancel(fixture.now(), &"rem1_monitor_10000".into());
     assert_eq!(fixture.wait(29_999), [""; 0]);
     assert_eq!(fixture.wait(1), ["close", "Down", "stop #4 0/0"]);
 }
