@@ -6,6 +6,7 @@ use std::time::Duration;
 use agents::Outcome;
 use agents::exit_status::{ExecStatus, ocf};
 use base::{Now, Time};
+use cib::task::Task;
 use xml::Element;
 
 use super::wire;
@@ -43,7 +44,7 @@ pub struct Cmd {
     /// The `OPT_*` flags of the request; see [`wire`].
     pub options: u32,
     pub rsc: String,
-    pub action: String,
+    pub action: Task,
     /// 0 for one-shot actions.
     pub interval_ms: u32,
     /// 0 means no limit.
@@ -104,7 +105,7 @@ impl Cmd {
             client,
             options: wire::number(request, "lrmd_callopt"),
             rsc: attr("lrmd_rsc_id"),
-            action: attr("lrmd_rsc_action"),
+            action: Task::from_attribute(rsc.get("lrmd_rsc_action")),
             interval_ms: wire::number(rsc, "lrmd_rsc_interval"),
             timeout_ms: wire::number(rsc, "lrmd_timeout"),
             start_delay_ms,
@@ -138,12 +139,14 @@ impl Cmd {
         }
     }
 
-    pub fn has_action_and_interval(&self, action: &str, interval_ms: u32) -> bool {
-        self.interval_ms == interval_ms && self.action.eq_ignore_ascii_case(action)
+    /// Ignores the case of the name.
+    pub fn has_action_and_interval(&self, action: &Task, interval_ms: u32) -> bool {
+        self.interval_ms == interval_ms
+            && self.action.as_str().eq_ignore_ascii_case(action.as_str())
     }
 
     pub fn is_recurring_monitor(&self) -> bool {
-        self.interval_ms > 0 && matches!(self.action.as_str(), "monitor" | "status")
+        self.interval_ms > 0 && self.action.is_monitor_or_status()
     }
 
     /// Whether this queued action waits for a unit to finish starting or stopping.
@@ -168,7 +171,7 @@ impl Cmd {
         // As upstream. The CIB does not record a failed notification, so the DC would repeat it and
         // never reach the action that it announces.
         let outcome =
-            if self.action == "notify" { Outcome::new(0, ExecStatus::Done) } else { outcome };
+            if self.action == Task::Notify { Outcome::new(0, ExecStatus::Done) } else { outcome };
         self.exec_time = self.started_at.map_or(Duration::ZERO, |start| now.mono.since(start));
         if self.last_rc != Some(outcome.rc) {
             self.change_epoch = now.unix_seconds;

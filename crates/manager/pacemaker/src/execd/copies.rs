@@ -11,6 +11,7 @@ use agents::exit_status::{ExecStatus, ocf};
 use agents::watch::{Change, Subject};
 use agents::{Call, Outcome, systemd};
 use base::Now;
+use cib::task::Task;
 
 use super::command::{Cause, Cmd, JobId};
 use super::core::{Core, Output};
@@ -25,11 +26,11 @@ impl Core {
     /// Notes whether the reported result of `cmd` says that a unit is stopped.
     pub(super) fn note_standby(&mut self, cmd: &Cmd) {
         let Some(rsc) = self.resources.get_mut(&cmd.rsc) else { return };
-        let is_stopped = match (cmd.action.as_str(), cmd.outcome.rc) {
-            ("stop", ocf::OK) => true,
+        let is_stopped = match (&cmd.action, cmd.outcome.rc) {
+            (Task::Stop, ocf::OK) => true,
             // A monitor for the role `Stopped` changes nothing.
-            ("monitor", ocf::NOT_RUNNING) if cmd.interval_ms > 0 => return,
-            ("monitor", ocf::NOT_RUNNING) => true,
+            (Task::Monitor, ocf::NOT_RUNNING) if cmd.interval_ms > 0 => return,
+            (Task::Monitor, ocf::NOT_RUNNING) => true,
             _ => false,
         };
         let is_standby = is_stopped
@@ -108,7 +109,7 @@ impl Core {
         standby.copy = CopyState::Absent;
         stop.params = standby.last.params.clone();
         stop.userdata = UNEXPECTED_EVENT_KEY.into();
-        (stop.action, stop.interval_ms, stop.cause) = ("stop".into(), 0, Cause::Copy);
+        (stop.action, stop.interval_ms, stop.cause) = (Task::Stop, 0, Cause::Copy);
         if let Some(rsc) = self.resources.get_mut(&id) {
             rsc.pending.push_back(stop);
         }

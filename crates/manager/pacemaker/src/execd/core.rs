@@ -12,6 +12,7 @@ use agents::class::{AgentName, Class};
 use agents::watch::{Change, Subject};
 use agents::{Call, Outcome};
 use base::{Now, Time};
+use cib::task::Task;
 use pacemaker_client::remote::proxy::FORWARD;
 use qb::access::IpcService;
 use xml::Element;
@@ -250,7 +251,7 @@ impl Core {
         for id in ids {
             let Some(rsc) = self.resources.get(&id) else { continue };
             let all = rsc.recurring.iter().chain(&rsc.pending).chain(&rsc.active);
-            let owned: Vec<(String, u32)> = all
+            let owned: Vec<(Task, u32)> = all
                 .filter(|cmd| {
                     client.is_none_or(|client| cmd.client == client) && cmd.interval_ms > 0
                 })
@@ -358,9 +359,9 @@ impl Core {
                     Some(_) if rsc_id.is_empty() => EINVAL,
                     Some(_) if !self.resources.contains(rsc_id) => ENODEV,
                     Some(rsc) => {
-                        let action = rsc.get("lrmd_rsc_action").unwrap_or_default();
+                        let action = Task::from_attribute(rsc.get("lrmd_rsc_action"));
                         let interval_ms = wire::number(rsc, "lrmd_rsc_interval");
-                        if self.cancel(now, rsc_id, action, interval_ms) { 0 } else { EOPNOTSUPP }
+                        if self.cancel(now, rsc_id, &action, interval_ms) { 0 } else { EOPNOTSUPP }
                     }
                 };
             }

@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use agents::exit_status::{ExecStatus, ocf};
 use agents::{Call, Outcome};
+use cib::task::Task;
 use pacemaker_client::frame::{self, flags};
 use qb::ipc;
 use xml::Element;
@@ -27,7 +28,7 @@ enum Pending {
     /// The device's registration; monitor it next.
     Registration(JobId, Call),
     /// The job's final request, with the name of its action.
-    Last(JobId, String),
+    Last(JobId, Task),
 }
 
 /// What to do after a reply.
@@ -65,8 +66,8 @@ impl Requests {
     /// # Errors
     /// The job's outcome, if the action needs no request.
     pub fn start(&mut self, job: JobId, call: Call) -> Result<Element, Outcome> {
-        match call.action.as_str() {
-            "start" => {
+        match Task::from(call.action.as_str()) {
+            Task::Start => {
                 let mut device = Element::new("st_device_id")
                     .with("id", call.resource.as_str())
                     .with("st_origin", "stonith_api_register_device")
@@ -82,7 +83,7 @@ impl Requests {
                     Pending::Registration(job, call),
                 ))
             }
-            "stop" => {
+            Task::Stop => {
                 let device = Element::new("st_device_id")
                     .with("st_origin", "stonith_api_remove_device")
                     .with("id", call.resource.as_str());
@@ -90,10 +91,10 @@ impl Requests {
                     "st_device_remove",
                     device,
                     0,
-                    Pending::Last(job, call.action),
+                    Pending::Last(job, Task::Stop),
                 ))
             }
-            "monitor" | "status" => Ok(self.monitor(job, call)),
+            Task::Monitor | Task::Status => Ok(self.monitor(job, call)),
             _ => Err(Outcome::new(ocf::UNIMPLEMENTED, ExecStatus::NotSupported)),
         }
     }
@@ -103,7 +104,7 @@ impl Requests {
         match self.pending.remove(&wire::number(reply, "st_callid"))? {
             Pending::Last(job, action) => Some(Next::Ended(job, outcome_of(reply, &action))),
             Pending::Registration(job, call) => {
-                let outcome = outcome_of(reply, "start");
+                let outcome = outcome_of(reply, &Task::Start);
                 if outcome.rc == ocf::OK && outcome.status == ExecStatus::Done {
                     Some(Next::Send(self.monitor(job, call)))
                 } else {
@@ -127,9 +128,14 @@ impl Requests {
         let data = Element::new("st_device_id")
             .with("st_origin", "stonith_api_call")
             .with("st_device_id", call.resource.as_str())
-            .with("st_device_action", "monitor");
+            .with("st_device_action", Task::Monitor.as_str());
         let seconds = call.timeout.as_secs().clamp(1, 24 * 3600);
-        self.build_request("st_execute", data, seconds, Pending::Last(job, call.action))
+        self.build_request(
+            "st_execute",
+            data,
+            seconds,
+            Pending::Last(job, Task::from(call.action.as_str())),
+        )
     }
 
     fn build_request(
@@ -245,7 +251,7 @@ pub fn not_connected(error: &io::Error) -> Outcome {
 }
 
 /// Converts a fencer reply into the outcome of an action.
-fn outcome_of(reply: &Element, action: &str) -> Outcome {
+fn outcome_of(reply: &Element, action: &Task) -> Outcome {
     let legacy = reply.get("st_rc").and_then(|rc| rc.parse::<i32>().ok());
     let exit = reply.get("rc-code").and_then(|rc| rc.parse::<i32>().ok());
     let status = reply.get("op-status").and_then(|code| code.parse::<i32>().ok());
@@ -267,10 +273,10 @@ fn outcome_of(reply: &Element, action: &str) -> Outcome {
         (ExecStatus::NotConnected | ExecStatus::Invalid, _) => {
             Outcome::new(ocf::UNKNOWN_ERROR, ExecStatus::Error)
         }
-        (ExecStatus::NoFenceDevice, "monitor" | "status") => {
+        (ExecStatus::NoFenceDevice, Task::Monitor | Task::Status) => {
             Outcome::new(ocf::NOT_RUNNING, ExecStatus::Error)
         }
-        (ExecStatus::NoFenceDevice, "stop") => Outcome::new(ocf::OK, ExecStatus::Done),
+        (ExecStatus::NoFenceDevice, Task::Stop) => Outcome::new(ocf::OK, ExecStatus::Done),
         (ExecStatus::NoFenceDevice, _) => Outcome::new(ocf::NOT_INSTALLED, ExecStatus::Error),
         (ExecStatus::NotSupported, _) => Outcome::new(ocf::UNIMPLEMENTED, status),
         _ => Outcome::new(rc, status),
@@ -297,7 +303,7 @@ mod tests {
             ("<r st_rc='0'/>", "start", 0, ExecStatus::Done),
             ("<r/>", "stop", 0, ExecStatus::Done),
         ] {
-            let outcome = outcome_of(&xml::parse(text).unwrap(), action);
+            let outcome = outcome_of(&xml::parse(text).unwrap(), &action.into());
             assert_eq!((outcome.rc, outcome.status), (rc, status), "{text} {action}");
         }
     }

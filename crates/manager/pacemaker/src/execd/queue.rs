@@ -9,6 +9,7 @@ use agents::class::Class;
 use agents::exit_status::{ExecStatus, ocf};
 use agents::{Call, Outcome};
 use base::{Now, Time};
+use cib::task::Task;
 
 use super::command::{Cause, Cmd, JobId};
 use super::core::{Core, Output};
@@ -17,22 +18,21 @@ use super::resources::{DeviceState, Resource};
 impl Core {
     pub(super) fn schedule(&mut self, now: Now, cmd: Cmd) {
         let id = cmd.rsc.clone();
-        if cmd.action == "stop" {
+        if cmd.action == Task::Stop {
             // A stop cancels all recurring actions of the resource.
-            let repeated: Vec<(String, u32)> =
-                self.resources.get(&id).map_or_else(Vec::new, |rsc| {
-                    let waiting = rsc.pending.iter().chain(&rsc.recurring).chain(&rsc.active);
-                    waiting
-                        .filter(|cmd| cmd.interval_ms > 0)
-                        .map(|cmd| (cmd.action.clone(), cmd.interval_ms))
-                        .collect()
-                });
+            let repeated: Vec<(Task, u32)> = self.resources.get(&id).map_or_else(Vec::new, |rsc| {
+                let waiting = rsc.pending.iter().chain(&rsc.recurring).chain(&rsc.active);
+                waiting
+                    .filter(|cmd| cmd.interval_ms > 0)
+                    .map(|cmd| (cmd.action.clone(), cmd.interval_ms))
+                    .collect()
+            });
             for (action, interval_ms) in repeated {
                 self.cancel(now, &id, &action, interval_ms);
             }
         }
         let Some(rsc) = self.resources.get_mut(&id) else { return };
-        if matches!(cmd.action.as_str(), "start" | "stop" | "restart") {
+        if matches!(cmd.action, Task::Start | Task::Stop | Task::Restart) {
             rsc.unit.end_watch();
         }
         match merge_recurring(rsc, &cmd) {
@@ -59,12 +59,12 @@ impl Core {
         self.running.insert(job, id.to_owned());
         let is_device = rsc.agent.class == Class::Stonith;
         let is_recorded = cmd.interval_ms == 0 || rsc.device == DeviceState::Unknown;
-        let known = (is_device && is_recorded && is_monitor(&cmd.action))
+        let known = (is_device && is_recorded && cmd.action.is_monitor_or_status())
             .then(|| probe_outcome(rsc.device));
         let call = Call {
             agent: rsc.agent.clone(),
             resource: id.to_owned(),
-            action: cmd.action.clone(),
+            action: cmd.action.to_string(),
             params: cmd.params.clone(),
             timeout: cmd.timeout(),
         };
@@ -121,14 +121,17 @@ impl Core {
         let Some(rsc) = self.resources.get_mut(&id) else { return };
         let mut outcome = rsc.unit.correct(&cmd.action, outcome);
         if rsc.agent.class == Class::Stonith {
-            if cmd.action == "stop" && outcome.status == ExecStatus::NotConnected {
+            if cmd.action == Task::Stop && outcome.status == ExecStatus::NotConnected {
                 // The device's registration ended with the fencer. Report success, because a failed
                 // stop would get the node fenced.
                 outcome = Outcome::new(ocf::OK, ExecStatus::Done);
             }
             rsc.device = device_after(rsc.device, &cmd, &outcome);
         }
-        if outcome.status == ExecStatus::Pending && !cmd.cancelled && is_monitor(&cmd.action) {
+        if outcome.status == ExecStatus::Pending
+            && !cmd.cancelled
+            && cmd.action.is_monitor_or_status()
+        {
             // A systemd unit is starting or stopping: poll until it settles or the action times
             // out.
             if let Some(again) = next_poll_at(now, &cmd) {
@@ -166,7 +169,7 @@ impl Core {
     // --- cancelling -------------------------------------------------------------------------
 
     /// Cancels a queued action, or a recurring one in any state. Returns whether it was found.
-    pub(super) fn cancel(&mut self, now: Now, id: &str, action: &str, interval_ms: u32) -> bool {
+    pub(super) fn cancel(&mut self, now: Now, id: &str, action: &Task, interval_ms: u32) -> bool {
         let Some(rsc) = self.resources.get_mut(id) else { return false };
         // In maintenance mode, an administrator may stop the unit.
         rsc.unit.end_watch();
@@ -228,10 +231,6 @@ impl Core {
     }
 }
 
-fn is_monitor(action: &str) -> bool {
-    matches!(action, "monitor" | "status")
-}
-
 /// Kills an action that has timed out.
 pub(super) fn expire(now: Now, cmd: &mut Cmd, outputs: &mut VecDeque<Output>) {
     if let (Some(job), Some(deadline)) = (cmd.job, cmd.deadline)
@@ -281,11 +280,11 @@ fn probe_outcome(device: DeviceState) -> Outcome {
 
 fn device_after(before: DeviceState, cmd: &Cmd, outcome: &Outcome) -> DeviceState {
     let good = outcome.rc == ocf::OK && outcome.status == ExecStatus::Done;
-    match cmd.action.as_str() {
-        "start" if good => DeviceState::Active,
-        "start" if outcome.status == ExecStatus::NotConnected => DeviceState::Unknown,
-        "start" => DeviceState::Inactive,
-        "stop" if good => DeviceState::Inactive,
+    match cmd.action {
+        Task::Start if good => DeviceState::Active,
+        Task::Start if outcome.status == ExecStatus::NotConnected => DeviceState::Unknown,
+        Task::Start => DeviceState::Inactive,
+        Task::Stop if good => DeviceState::Inactive,
         _ => before,
     }
 }

@@ -15,6 +15,7 @@ use agents::{AgentDirs, Call, Class, Outcome, Plan};
 use base::Now;
 use base::log::Priority;
 use base::{CrmExit, Time};
+use cib::task::Task;
 use qb::mainloop::{Interest, Loop, Token};
 use xml::Element;
 
@@ -62,7 +63,7 @@ pub enum Output {
 /// What a timeout report and the watcher need from a running operation.
 struct Operation {
     resource: String,
-    action: String,
+    action: Task,
     /// The values to mask in the agent's output.
     secrets: Vec<String>,
     /// The processes of a unit are not watched, because they also end in a clean stop.
@@ -215,13 +216,14 @@ impl Runner {
 
     fn start(&mut self, job: JobId, mut call: Call) {
         let label = format!("{} {}", call.resource, call.action);
-        let priority = priority_of(&call.action);
+        let action = Task::from(call.action.as_str());
+        let priority = priority_of(&action);
         base::log!(priority, "executing - rsc:{} action:{}", call.resource, call.action);
         let dir = secrets::SECRETS_DIR.path();
         let secret_names = secrets::names(&call.params);
         if let Err(error) = secrets::substitute(dir, &call.resource, &mut call.params) {
             // A stop is attempted even without its secrets.
-            if call.action != "stop" {
+            if action != Task::Stop {
                 base::error!("{label}: {error}");
                 let outcome = Outcome::new(ocf::INVALID_PARAM, ExecStatus::Done)
                     .with_reason("Unable to load CIB secrets");
@@ -233,8 +235,7 @@ impl Runner {
         self.jobs.insert(job.0, Job::new(&call, &self.agent_dirs));
         let secrets = secret_names.iter().filter_map(|name| call.params.remove(name)).collect();
         let is_unit = self.agent_dirs.resolve(&call.agent).class == Class::Systemd;
-        let operation =
-            Operation { resource: call.resource, action: call.action, secrets, is_unit };
+        let operation = Operation { resource: call.resource, action, secrets, is_unit };
         self.operations.insert(job.0, operation);
         self.on_job(job.0);
     }
@@ -251,7 +252,7 @@ impl Runner {
         base::warning!("{resource} {action} timed out {summary}");
         let details = stall.details();
         details.iter().for_each(|line| base::notice!("{resource} {action} {line}"));
-        events::submit(&drafts::timeout(resource, action, &summary, details));
+        events::submit(&drafts::timeout(resource, action.as_str(), &summary, details));
     }
 
     /// Advances a job that is new or has a readable descriptor.
@@ -288,11 +289,13 @@ impl Runner {
                     }
                     let watcher =
                         self.watcher.as_mut().filter(|_| !is_unit && is_running(end.outcome.rc));
-                    match (watcher, action.as_str(), before) {
-                        (Some(it), "start" | "migrate_from", Some(pid)) => {
-                            it.note_start(&resource, pid)
+                    match (watcher, action, before) {
+                        (Some(watcher), Task::Start | Task::MigrateFrom, Some(pid)) => {
+                            watcher.note_start(&resource, pid)
                         }
-                        (Some(it), "monitor" | "status", _) => it.note_running(&resource),
+                        (Some(watcher), Task::Monitor | Task::Status, _) => {
+                            watcher.note_running(&resource)
+                        }
                         _ => {}
                     }
                 }
@@ -304,7 +307,8 @@ impl Runner {
                 for line in end.stdout.lines().filter(|line| !line.trim().is_empty()) {
                     base::debug!("{label}[{pid}] output [ {line} ]");
                 }
-                let priority = priority_of(label.rsplit(' ').next().unwrap_or_default());
+                let priority =
+                    priority_of(&Task::from(label.rsplit(' ').next().unwrap_or_default()));
                 base::log!(
                     priority,
                     "{label} (PID {pid}) ended with rc {} ({})",
@@ -459,8 +463,8 @@ fn monitors_on_events() -> bool {
 }
 
 /// Monitors are frequent, so they are logged only at debug priority.
-fn priority_of(action: &str) -> Priority {
-    if matches!(action, "monitor" | "status") { Priority::Debug } else { Priority::Info }
+fn priority_of(action: &Task) -> Priority {
+    if action.is_monitor_or_status() { Priority::Debug } else { Priority::Info }
 }
 
 /// The current monotonic and wall-clock time.

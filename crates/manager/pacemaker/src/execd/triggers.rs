@@ -11,6 +11,7 @@ use agents::Call;
 use agents::exit_status::ocf;
 use agents::watch::{Change, Subject};
 use base::Now;
+use cib::task::Task;
 
 use super::command::{Cause, Cmd, Crash};
 use super::core::{Core, Output};
@@ -35,7 +36,7 @@ impl Core {
         let is_unmonitored = self.resources.get(&cmd.rsc).is_some_and(|it| it.recurring.is_empty());
         let subjects = if cmd.is_recurring_monitor() {
             Subject::all_of(call)
-        } else if cmd.action == "stop" || unit.is_some() && is_unmonitored {
+        } else if cmd.action == Task::Stop || unit.is_some() && is_unmonitored {
             Vec::from_iter(unit)
         } else {
             return;
@@ -87,7 +88,7 @@ impl Core {
     fn is_stopping_any(&self) -> bool {
         let mut active =
             self.running.values().filter_map(|id| self.resources.get(id)?.active.as_ref());
-        active.any(|cmd| matches!(cmd.action.as_str(), "stop" | "demote" | "migrate_to"))
+        active.any(|cmd| cmd.action.is_stopping())
     }
 
     /// Of several monitors, only the most frequent one runs: the others are usually expensive.

@@ -2,6 +2,7 @@
 
 use agents::Outcome;
 use agents::exit_status::ocf;
+use cib::task::Task;
 
 use super::command::{Cmd, JobId};
 
@@ -30,10 +31,10 @@ impl UnitState {
     }
 
     /// Replaces a result that says "stopped" after a failed stop.
-    pub(super) fn correct(&self, action: &str, outcome: Outcome) -> Outcome {
+    pub(super) fn correct(&self, action: &Task, outcome: Outcome) -> Outcome {
         match (self, action, outcome.rc) {
-            (UnitState::StopFailed(failure), "stop", ocf::OK)
-            | (UnitState::StopFailed(failure), "monitor", ocf::NOT_RUNNING) => failure.clone(),
+            (UnitState::StopFailed(failure), Task::Stop, ocf::OK)
+            | (UnitState::StopFailed(failure), Task::Monitor, ocf::NOT_RUNNING) => failure.clone(),
             _ => outcome,
         }
     }

@@ -9,6 +9,7 @@ use agents::class::Class;
 use agents::exit_status::{ExecStatus, ocf};
 use agents::{Call, Outcome, systemd};
 use base::Now;
+use cib::task::Task;
 
 use super::command::{Cmd, JobId};
 use super::core::{Core, Output};
@@ -25,8 +26,10 @@ impl Core {
             return;
         }
         let counts = cmd.params.get("CRM_meta_on_fail").is_none_or(|it| it != "ignore");
-        match (cmd.action.as_str(), cmd.outcome.rc) {
-            ("start", ocf::OK) if counts && rsc.pending.iter().all(|it| it.action == "monitor") => {
+        match (&cmd.action, cmd.outcome.rc) {
+            (Task::Start, ocf::OK)
+                if counts && rsc.pending.iter().all(|queued| queued.action == Task::Monitor) =>
+            {
                 self.last_job += 1;
                 let job = JobId(self.last_job);
                 let call = Call {
@@ -40,12 +43,12 @@ impl Core {
                 self.running.insert(job, cmd.rsc.clone());
                 self.outputs.push_back(Output::Start { job, call });
             }
-            ("start", _) => rsc.unit = UnitState::Settled,
-            ("stop", _) if counts && systemd::has_stop_command_failed(&cmd.outcome) => {
+            (Task::Start, _) => rsc.unit = UnitState::Settled,
+            (Task::Stop, _) if counts && systemd::has_stop_command_failed(&cmd.outcome) => {
                 rsc.unit = UnitState::StopFailed(cmd.outcome.clone());
             }
             // The stop that follows this result would end the watch before its own result.
-            ("monitor", ocf::NOT_RUNNING) if matches!(rsc.unit, UnitState::Watched { .. }) => {
+            (Task::Monitor, ocf::NOT_RUNNING) if matches!(rsc.unit, UnitState::Watched { .. }) => {
                 self.on_watch_ended(now, &cmd.rsc, &cmd.outcome);
             }
             _ => {}

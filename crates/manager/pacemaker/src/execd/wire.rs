@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use cib::task::Task;
 use xml::Element;
 
 pub const PROTOCOL_VERSION: &str = "1.1";
@@ -85,7 +86,7 @@ pub(super) const UNEXPECTED_EVENT_KEY: &str = "0:-1:0:xxxxxxxx-xxxx-xxxx-xxxx-xx
 
 /// Whether the event says that a unit has ended just after its successful start.
 pub fn revokes_start(event: &Element) -> bool {
-    event.get("lrmd_rsc_action") == Some("start")
+    Task::from_attribute(event.get("lrmd_rsc_action")) == Task::Start
         && event.get("lrmd_rsc_userdata_str") == Some(UNEXPECTED_EVENT_KEY)
 }
 

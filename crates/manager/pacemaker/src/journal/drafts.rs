@@ -2,6 +2,7 @@
 
 use ::cib::history::{Code, Entry};
 use ::cib::patch;
+use ::cib::task::Task;
 use agents::Ended;
 use agents::exit_status::ExecStatus;
 use agents::fence::FenceCall;
@@ -29,10 +30,11 @@ pub(super) fn action(entry: &Element, node: &str) -> Option<Draft> {
     let recorded = Entry(entry);
     let op_key = entry.get("operation_key")?;
     let (resource, task, interval_ms) = scheduler::text::parse_op_key(op_key)?;
+    let task = Task::from(task);
     recorded.transition_key()?;
     let (code, status) = (recorded.code()?, ExecStatus::from_code(recorded.status_number()?)?);
-    let is_expected = match (task, interval_ms) {
-        ("monitor", 0) => {
+    let is_expected = match (&task, interval_ms) {
+        (Task::Monitor, 0) => {
             matches!(code, Code::Ok | Code::NotInstalled | Code::NotRunning | Code::Promoted)
         }
         _ => Some(code) == recorded.expected(),
@@ -48,12 +50,12 @@ pub(super) fn action(entry: &Element, node: &str) -> Option<Draft> {
         }
         _ => ActionResult::Failed,
     };
-    if task == "monitor" && result == ActionResult::Ok {
+    if task == Task::Monitor && result == ActionResult::Ok {
         return None;
     }
     let data = EventData::Action {
         resource: resource.to_owned(),
-        task: task.to_owned(),
+        task: task.to_string(),
         interval_s: f64::from(interval_ms) / 1000.0,
         result,
         code,
