@@ -100,8 +100,8 @@ impl Engine {
         EngineHandler { engine: self, cx }
     }
 
-    /// The latest graph.
-    pub fn graph(&self) -> &Graph {
+    /// The graph that started last. It may have ended.
+    pub fn latest_graph(&self) -> &Graph {
         self.transitions.latest()
     }
 
@@ -141,7 +141,7 @@ impl Engine {
 
     /// The executed action that takes a node down, if there is one.
     pub fn down_action(&self, uuid: &str) -> Option<DownAction> {
-        self.graph().down_action(uuid).map(|action| match action.task {
+        self.latest_graph().down_action(uuid).map(|action| match action.task {
             Task::Fence => DownAction::Fencing,
             _ => DownAction::Shutdown { id: action.id, is_confirmed: action.confirmed },
         })
@@ -156,7 +156,7 @@ impl Engine {
 
     /// Completes an action of the latest graph.
     pub fn confirm_action(&mut self, action: i32) {
-        self.confirm(ActionId { transition: self.graph().id, action });
+        self.confirm(ActionId { transition: self.latest_graph().id, action });
     }
 
     /// Completes an action. A failed action must be marked as failed first.
@@ -360,7 +360,7 @@ impl EngineHandler<'_> {
     }
 
     fn graph_done(&mut self, transition: i32, pass: Pass) {
-        let graph = self.engine.transitions.graph(transition);
+        let Some(graph) = self.engine.transitions.graph(transition) else { return };
         let counts = graph.counts();
         let (word, priority) = match pass {
             Pass::Terminated => ("Terminated", Priority::Warning),
@@ -441,8 +441,10 @@ impl EngineHandler<'_> {
             if self.cx.fsm.is_queued(FsmInput::PeCalc) {
                 return;
             }
-            let text =
-                format!("Transition {} aborted: {reason} | complete=true", self.engine.graph().id);
+            let text = format!(
+                "Transition {} aborted: {reason} | complete=true",
+                self.engine.latest_graph().id
+            );
             self.cx.log(Priority::Info, text);
             if self.cx.options.transition_delay.is_zero() {
                 self.cx.fsm.queue_input(
@@ -468,7 +470,7 @@ impl EngineHandler<'_> {
         for transition in self.engine.transitions.abort(completion, abort) {
             let text = format!(
                 "Transition {transition} aborted: {reason} | complete=false, action on completion: {}",
-                self.engine.graph().completion.as_str()
+                self.engine.latest_graph().completion.as_str()
             );
             self.cx.log(Priority::Notice, text);
         }
@@ -515,7 +517,7 @@ impl EngineHandler<'_> {
     /// delay until failed fencing has to be retried), whichever is first.
     pub fn start_recheck_timer(&mut self, fencing_retry: Option<Duration>) {
         let mut period = self.cx.options.recheck_interval;
-        if let Some(recheck_by) = self.engine.graph().recheck_by {
+        if let Some(recheck_by) = self.engine.latest_graph().recheck_by {
             let left = recheck_by.saturating_sub(self.cx.unix_seconds());
             let until =
                 if left == 0 { Duration::from_millis(500) } else { Duration::from_secs(left) };

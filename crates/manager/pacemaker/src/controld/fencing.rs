@@ -335,7 +335,7 @@ impl FencingHandler<'_> {
             _ => None,
         });
         if let Some((transition, number)) = open {
-            (*transition, *number) = (self.engine.graph().id, action.id);
+            (*transition, *number) = (self.engine.latest_graph().id, action.id);
             let text =
                 format!("Fencing ({kind}) of {target} is already in progress; waiting for it");
             self.cx.log(Priority::Notice, text);
@@ -360,7 +360,7 @@ impl FencingHandler<'_> {
         {
             self.nodes.note_absent(self.cx.now.mono, id);
         }
-        let timeout = self.engine.graph().stonith_timeout.as_secs();
+        let timeout = self.engine.latest_graph().stonith_timeout.as_secs();
         let delay = action
             .meta("CRM_meta_priority_fencing_delay")
             .or_else(|| action.meta("priority-fencing-delay"))
@@ -387,7 +387,7 @@ impl FencingHandler<'_> {
             .with("st_delay", delay.to_string())
             .with("st_heard", self.fencing.last_notified_op.as_str());
         let call = Call::Action {
-            transition: self.engine.graph().id,
+            transition: self.engine.latest_graph().id,
             action: action.id,
             target,
             uuid,
@@ -409,7 +409,8 @@ impl FencingHandler<'_> {
                 Some(Call::History) | None => return,
             };
         let ok = reply.status == status::DONE && reply.rc == 0;
-        let current = transition == self.engine.graph().id && !self.engine.graph().complete;
+        let current =
+            transition == self.engine.latest_graph().id && !self.engine.latest_graph().complete;
         if ok {
             self.cx.log(Priority::Notice, format!("Fence operation {tag} for {target} passed"));
             self.fencing.failures.remove(&target);
@@ -442,7 +443,7 @@ impl FencingHandler<'_> {
                 ] {
                     let value = self
                         .engine
-                        .graph()
+                        .latest_graph()
                         .action(action)
                         .and_then(|action| action.meta(meta))
                         .map(str::to_owned);

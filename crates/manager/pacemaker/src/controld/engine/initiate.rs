@@ -27,8 +27,9 @@ pub struct Initiated {
 }
 
 impl EngineHandler<'_> {
-    pub fn initiate(&mut self, ActionId { transition, action: id }: ActionId) -> Initiated {
-        let Some(action) = self.engine.transitions.graph_mut(transition).action_mut(id) else {
+    pub fn initiate(&mut self, action_id: ActionId) -> Initiated {
+        let ActionId { transition, action: id } = action_id;
+        let Some(action) = self.engine.transitions.action_mut(action_id) else {
             return Initiated::default();
         };
         action.initiated_at = self.cx.now.mono;
@@ -62,8 +63,7 @@ impl EngineHandler<'_> {
                 let (name, node, router) = (action.full_key(), action.on_node(), action.router());
                 let text = format!("Skipping {name} on {node}: {router} is not a member");
                 self.cx.log(Priority::Notice, text);
-                let graph = self.engine.transitions.graph_mut(transition);
-                if let Some(skipped) = graph.action_mut(id) {
+                if let Some(skipped) = self.engine.transitions.action_mut(action_id) {
                     skipped.failed = skipped.task != Task::Notify;
                 }
                 Initiated { delegated: None, is_done: true }
@@ -137,10 +137,12 @@ impl EngineHandler<'_> {
         if action.meta("CRM_meta_op_no_wait") == Some("true") {
             return Initiated { delegated, is_done: true };
         }
-        let graph = self.engine.transitions.graph_mut(transition);
-        let timeout = if action.timeout.is_zero() { graph.network_delay } else { action.timeout };
-        let deadline = self.cx.now.mono + timeout + graph.network_delay;
-        graph.set_deadline(action.id, deadline);
+        if let Some(graph) = self.engine.transitions.graph_mut(transition) {
+            let timeout =
+                if action.timeout.is_zero() { graph.network_delay } else { action.timeout };
+            let deadline = self.cx.now.mono + timeout + graph.network_delay;
+            graph.set_deadline(action.id, deadline);
+        }
         Initiated { delegated, is_done: false }
     }
 
@@ -164,8 +166,7 @@ impl EngineHandler<'_> {
         let mut xml = action.xml.clone();
         xml.set("transition-key", key);
         let request = self.cx.request("lrm_invoke", Some(&router), "lrmd", "tengine", Some(xml));
-        if !no_wait {
-            let graph = self.engine.transitions.graph_mut(transition);
+        if !no_wait && let Some(graph) = self.engine.transitions.graph_mut(transition) {
             let deadline = self.cx.now.mono + action.timeout + graph.network_delay;
             graph.set_deadline(action.id, deadline);
         }
@@ -186,7 +187,7 @@ impl EngineHandler<'_> {
                 graph.overdue(self.cx.now.mono).into_iter().map(|id| (graph.id, id))
             });
         for (transition, id) in Vec::from_iter(overdue) {
-            let graph = self.engine.transitions.graph_mut(transition);
+            let Some(graph) = self.engine.transitions.graph_mut(transition) else { continue };
             let Some(action) = graph.action_mut(id) else { continue };
             (action.failed, action.timed_out) = (true, true);
             let action = action.clone();

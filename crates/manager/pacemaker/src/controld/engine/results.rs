@@ -48,7 +48,7 @@ impl EngineHandler<'_> {
                     if is_known {
                         // A resource whose agent has changed must be probed again.
                         self.plan_without_abort("Resource history removed");
-                    } else if self.engine.graph().down_action(&removal.node).is_none() {
+                    } else if self.engine.latest_graph().down_action(&removal.node).is_none() {
                         self.count_event(&removal.rsc, &removal.node, true);
                         self.abort("Resource state removal");
                     }
@@ -64,7 +64,7 @@ impl EngineHandler<'_> {
                     only_awaited = last;
                 }
                 Reaction::AbortUnlessDown { reason, node, what, removed, last } => {
-                    if !removed || self.engine.graph().down_action(&node).is_none() {
+                    if !removed || self.engine.latest_graph().down_action(&node).is_none() {
                         match &what {
                             Attribute::None => self.count_event(reason, &node, removed),
                             Attribute::Other(id) | Attribute::PromotionScore(id) => {
@@ -123,7 +123,7 @@ impl EngineHandler<'_> {
     fn awaits(&self, op: &Element) -> bool {
         let key = op.get("transition-key").and_then(Key::parse);
         let (transitions, te_uuid) = (&self.engine.transitions, &self.cx.setup.te_uuid);
-        key.is_some_and(|key| transitions.graph(key.transition).awaits(te_uuid, &key))
+        key.is_some_and(|key| transitions.awaits(te_uuid, &key))
     }
 
     /// Confirms a cancellation, because the operation's history entry has been removed.
@@ -179,8 +179,7 @@ impl EngineHandler<'_> {
                 return;
             }
         };
-        let graph = self.engine.transitions.graph(record.key.transition);
-        let kind = graph.classify(&self.cx.setup.te_uuid, &record);
+        let kind = self.engine.transitions.classify(&self.cx.setup.te_uuid, &record);
         // The removal of the operation's entry may have confirmed its cancellation already.
         if Entry(op).task() == Task::Cancel && !self.awaits(op) {
             return;
@@ -222,7 +221,7 @@ impl EngineHandler<'_> {
 
     fn action_ended(&mut self, record: &Record, ignores_failure: bool) {
         let (transition, id) = (record.key.transition, record.key.action);
-        let graph = self.engine.transitions.graph_mut(transition);
+        let Some(graph) = self.engine.transitions.graph_mut(transition) else { return };
         let priority = graph.priority_of(id).saturating_add(1);
         let Some(action) = graph.action_mut(id) else { return };
         // Executors of Quorate 0.3.0 report failed notifications. The CIB does not record them, so
@@ -278,8 +277,8 @@ impl EngineHandler<'_> {
         let value = match task {
             _ if interval != 0 => "value++",
             Task::Promote | Task::Demote => "value++",
-            Task::Start => offset(&self.engine.graph().failed_start_offset),
-            Task::Stop => offset(&self.engine.graph().failed_stop_offset),
+            Task::Start => offset(&self.engine.latest_graph().failed_start_offset),
+            Task::Stop => offset(&self.engine.latest_graph().failed_stop_offset),
             _ if record.key.transition == -1 => "value++",
             _ => return,
         };

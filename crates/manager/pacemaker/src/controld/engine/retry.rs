@@ -9,7 +9,7 @@ use crate::controld::context::AttributeFlags;
 impl EngineHandler<'_> {
     /// Records the actions of the finished graph.
     pub(super) fn count_transition(&mut self, transition: i32) {
-        let graph = self.engine.transitions.graph(transition);
+        let Some(graph) = self.engine.transitions.graph(transition) else { return };
         let fenced = graph.actions().any(|action| action.task == Task::Fence);
         let occurrences: Vec<Occurrence> = graph
             .actions()

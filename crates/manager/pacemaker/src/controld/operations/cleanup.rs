@@ -56,7 +56,7 @@ impl OperationsHandler<'_> {
         if let Some(key) = message.get("transition-key").and_then(Key::parse)
             && self.cx.flags.is_dc
             && key.uuid == self.cx.setup.te_uuid
-            && key.transition == self.engine.graph().id
+            && key.transition == self.engine.latest_graph().id
         {
             self.engine.confirm_action(key.action);
         }

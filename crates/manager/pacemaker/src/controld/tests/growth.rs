@@ -57,7 +57,7 @@ fn execute(n_probes: usize) -> u64 {
     let mut n_results = 0;
     let uuid = cluster.nodes[0].core.setup.te_uuid.clone();
     loop {
-        let running = cluster.nodes[0].core.engine.graph().running().next().cloned();
+        let running = cluster.nodes[0].core.engine.latest_graph().running().next().cloned();
         let Some(action) = running else { break };
         let op = Element::new("lrm_rsc_op")
             .with("id", action.key())
@@ -118,7 +118,7 @@ fn begun_after_change(attribute: &str, task: &str, span: Duration) -> usize {
     cluster.wait(span);
     let mut begun = 0;
     loop {
-        let running = cluster.nodes[0].core.engine.graph().running().next().cloned();
+        let running = cluster.nodes[0].core.engine.latest_graph().running().next().cloned();
         let Some(action) = running else { break };
         let op = Element::new("lrm_rsc_op")
             .with("operation_key", action.key())

@@ -1,4 +1,4 @@
-//! Classifies operation results by what they mean for the graph that is being executed.
+//! Classifies operation results by what they mean for the graphs that are being executed.
 //!
 //! Source: `spec/pacemaker-cluster.md` §6.7.
 
@@ -9,6 +9,7 @@ use xml::Element;
 use super::action::GraphAction;
 use super::graph::Graph;
 use super::key::Key;
+use super::set::Transitions;
 use crate::controld::executor::history::status;
 
 /// The fields of a history entry that the transition engine needs.
@@ -67,14 +68,14 @@ pub enum ResultKind {
     },
     /// A recurring operation was cancelled.
     Cancelled,
-    /// Not caused by this graph; abort with this reason.
+    /// Not caused by a running action; abort with this reason.
     Unexpected(&'static str),
     NotInGraph,
 }
 
-impl Graph {
-    /// Classifies a result. `te_uuid` is the UUID that this
-    /// controller's transition engine writes into its transition keys.
+impl Transitions {
+    /// Classifies a result. `te_uuid` is the UUID that this controller's transition engine writes
+    /// into its transition keys.
     pub fn classify(&self, te_uuid: &str, record: &Record) -> ResultKind {
         let key = &record.key;
         if key.transition == -1 {
@@ -85,13 +86,17 @@ impl Graph {
         }
         // A recurring operation keeps the key of the action that started it, and reports each
         // change only once. So its later results count even while that transition still runs.
-        let action = self.action(key.action);
-        if key.transition != self.id || self.complete || action.is_some_and(|it| it.confirmed) {
+        let graph = self.graph(key.transition);
+        let action = graph.and_then(|graph| graph.action(key.action));
+        let has_ended = graph.is_none_or(|graph| graph.complete);
+        if has_ended || action.is_some_and(|action| action.confirmed) {
             return match record.interval_ms {
-                0 if key.transition != self.id => ResultKind::Unexpected("Old event"),
-                0 if self.complete => ResultKind::Unexpected("Inactive graph"),
+                0 if graph.is_none() => ResultKind::Unexpected("Old event"),
+                0 if has_ended => ResultKind::Unexpected("Inactive graph"),
                 // The DC's own record of the timeout, or the late result.
-                0 if action.is_some_and(|it| it.timed_out) => ResultKind::Unexpected("Action lost"),
+                0 if action.is_some_and(|action| action.timed_out) => {
+                    ResultKind::Unexpected("Action lost")
+                }
                 0 => ResultKind::AlreadyConfirmed,
                 _ if record.status == status::CANCELLED => ResultKind::Cancelled,
                 _ => ResultKind::Unexpected("Change in recurring result"),
@@ -107,12 +112,13 @@ impl Graph {
 
     /// Whether the key belongs to a running action.
     pub fn awaits(&self, te_uuid: &str, key: &Key) -> bool {
-        !self.complete
-            && key.uuid == te_uuid
-            && key.transition == self.id
-            && self.action(key.action).is_some_and(|a| a.executed && !a.confirmed)
+        let graph = self.graph(key.transition).filter(|graph| !graph.complete);
+        let action = graph.and_then(|graph| graph.action(key.action));
+        key.uuid == te_uuid && action.is_some_and(|action| action.executed && !action.confirmed)
     }
+}
 
+impl Graph {
     /// The running action that cancels a recurring operation.
     pub fn cancellation(&self, node_id: &str, op_key: &OpKey) -> Option<i32> {
         let cancels = |action: &&GraphAction| {

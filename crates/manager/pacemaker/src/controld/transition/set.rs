@@ -54,13 +54,18 @@ impl Transitions {
         &mut self.latest
     }
 
-    /// The graph with this number, or else the latest.
-    pub fn graph(&self, transition: i32) -> &Graph {
-        self.earlier.iter().find(|it| it.id == transition).unwrap_or(&self.latest)
+    /// The graph with this number. `None` if it never started here, or if it has ended and a later
+    /// graph has started since.
+    pub fn graph(&self, transition: i32) -> Option<&Graph> {
+        self.earlier.iter().chain([&self.latest]).find(|graph| graph.id == transition)
     }
 
-    pub fn graph_mut(&mut self, transition: i32) -> &mut Graph {
-        self.earlier.iter_mut().find(|it| it.id == transition).unwrap_or(&mut self.latest)
+    pub fn graph_mut(&mut self, transition: i32) -> Option<&mut Graph> {
+        self.earlier.iter_mut().chain([&mut self.latest]).find(|graph| graph.id == transition)
+    }
+
+    pub fn action_mut(&mut self, id: ActionId) -> Option<&mut GraphAction> {
+        self.graph_mut(id.transition)?.action_mut(id.action)
     }
 
     /// The graphs that have not ended, oldest first.
@@ -123,14 +128,16 @@ impl Transitions {
         let outcomes = self.active_mut().map(|it| (it.id, it.outcome()));
         let ended =
             Vec::from_iter(outcomes.filter(|it| matches!(it.1, Pass::Complete | Pass::Terminated)));
-        if self.inherited.expire(now) || ended.iter().any(|(id, _)| self.graph(*id).is_awaited) {
+        if self.inherited.expire(now)
+            || ended.iter().any(|(id, _)| self.graph(*id).is_some_and(|graph| graph.is_awaited))
+        {
             self.plan_soon();
         }
         ended
     }
 
     pub fn finish(&mut self, id: ActionId) {
-        let graph = self.graph_mut(id.transition);
+        let Some(graph) = self.graph_mut(id.transition) else { return };
         graph.finish(id.action);
         // Without an abort, the graph itself runs what follows the action.
         if graph.is_awaited && graph.abort_priority > 0 {
@@ -201,5 +208,46 @@ impl Transitions {
             all.extend(busy.filter(|it| seen.insert(*it)));
         }
         all
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::controld::transition::result::{Record, ResultKind};
+
+    /// Starts a graph and its only action, which has the number 1.
+    fn start(transitions: &mut Transitions, transition: i32) {
+        let text = format!(
+            "<transition_graph cluster-delay='60s' transition_id='{transition}'><synapse>\
+             <action_set><rsc_op id='1' operation='start' on_node='a' on_node_uuid='1'/>\
+             </action_set></synapse></transition_graph>"
+        );
+        transitions.start(Graph::unpack(&xml::parse(&text).unwrap(), "", |_| false).unwrap());
+        assert_eq!(transitions.fire(0, |_| 10), [ActionId { transition, action: 1 }]);
+    }
+
+    fn result_of(transition: i32) -> Record {
+        let key = format!("1:{transition}:0:dc");
+        Record::read(&Element::new("lrm_rsc_op").with("transition-key", key)).unwrap()
+    }
+
+    #[test]
+    fn an_unknown_number_does_not_select_the_latest_graph() {
+        let mut transitions = Transitions::default();
+        start(&mut transitions, 4);
+        start(&mut transitions, 5);
+        for known in [4, 5] {
+            assert_eq!(transitions.graph(known).map(|graph| graph.id), Some(known));
+            assert!(transitions.awaits("dc", &result_of(known).key));
+        }
+        for unknown in [3, 6] {
+            let (id, result) = (ActionId { transition: unknown, action: 1 }, result_of(unknown));
+            assert!(transitions.graph(unknown).is_none() && transitions.action_mut(id).is_none());
+            assert!(!transitions.awaits("dc", &result.key));
+            assert_eq!(transitions.classify("dc", &result), ResultKind::Unexpected("Old event"));
+            transitions.finish(id);
+            assert_eq!(transitions.running().count(), 2);
+        }
     }
 }
