@@ -18,7 +18,8 @@ use super::nodes::Phase;
 use super::nodes::node_state::StateFields;
 use super::outbox::CibCall;
 use super::output::{CibRequest, Output, Service, cib_option};
-use super::transition::graph::{Completion, INFINITY};
+use super::planner::Completion;
+use super::transition::graph::INFINITY;
 use crate::cluster::election::{Outcome, Phase as ElectionPhase};
 use crate::cluster::peers::{Peer, State as PeerState};
 
@@ -144,7 +145,7 @@ impl Controller {
             }
             Action::DcJoinFinalize => self.join().finalize(),
             Action::TeHalt => {
-                self.engine().abort_with(INFINITY, Completion::Wait, "Peer Halt");
+                self.engine().abort_with(INFINITY, Completion::AwaitChange, "Peer Halt");
             }
             Action::TeCancel => {
                 self.engine().abort("Peer Cancelled");
@@ -207,7 +208,7 @@ impl Controller {
             actions.push(Action::DcTimerStop);
         }
         if to != State::Idle {
-            self.engine.stop_recheck_timer();
+            self.engine.on_busy();
         }
         if from == State::FinalizeJoin && to == State::PolicyEngine {
             self.populate_nodes();
@@ -251,7 +252,7 @@ impl Controller {
                     actions.push(Action::ShutdownReq);
                 }
                 let fencing_retry = self.fencing.retry_delay();
-                self.engine().start_recheck_timer(fencing_retry);
+                self.engine().on_idle(fencing_retry);
             }
             _ => {}
         }

@@ -5,7 +5,8 @@
 //! the controller's other parts, such as fencing and the executors: the caller performs the actions
 //! that involve them (see [`initiate::Delegated`]).
 //!
-//! The graph is executed in *passes*. Each pass initiates the actions that are ready.
+//! The graph is executed in *passes*. Each pass initiates the actions that are ready. The
+//! [`Planner`] decides when the scheduler runs, and [`schedule`] carries that out.
 //!
 //! Source: `spec/pacemaker-cluster.md` §6.1–6.5, §6.8.
 
@@ -23,22 +24,21 @@ use std::time::Duration;
 use base::Time;
 use base::log::Priority;
 use cib::task::Task;
-use pacemaker_client::controld::QUORUM_DELAY;
 use xml::Element;
 
 use super::backoff::RetryBackoff;
 use super::context::{Context, Setup};
 use super::executor::history::{OpRecord, is_recordable, status};
-use super::fsm::{Action, Actions, Cause, FsmInput, State};
+use super::fsm::{FsmInput, State};
 use super::nodes::events::DownAction;
 use super::options::Options;
 use super::outbox::CibCall;
 use super::output::{Output, cib_option};
+use super::planner::{Completion, Planner};
 use super::timers::due;
 use super::transition::action::{GraphAction, Kind};
-use super::transition::graph::{Completion, Graph, INFINITY, Pass, SCORES_CHANGED};
+use super::transition::graph::{Graph, INFINITY, Pass, Scope};
 use super::transition::key::Key;
-use super::transition::planning::Planning;
 use super::transition::set::{ActionId, Transitions};
 use super::transition::throttle::{Mode, Sample, Throttle};
 use crate::cluster::envelope;
@@ -50,29 +50,14 @@ use uncounted::UncountedFailures;
 /// The time for this node's other daemons to deliver what has queued up while they did not run.
 const CATCH_UP_TIME: Duration = Duration::from_secs(10);
 
-#[derive(Debug, Default)]
-struct Timers {
-    /// `cluster-recheck-interval`, or an earlier time at which the plan may change.
-    recheck: Option<Time>,
-    /// `transition-delay`.
-    transition: Option<Time>,
-    /// The end of [`QUORUM_DELAY`].
-    quorum_gained: Option<Time>,
-    /// When changed promotion scores abort the current transition.
-    scores: Option<Time>,
-    /// See [`Transitions::next_pass`].
-    slow: Option<Time>,
-    /// The next load sample.
-    load: Option<Time>,
-}
-
 pub(super) struct Engine {
     transitions: Transitions,
     pass_requested: bool,
-    planning: Planning,
+    planner: Planner,
     backoff: RetryBackoff,
     throttle: Throttle,
-    timers: Timers,
+    /// When to sample this host's load next.
+    next_load_sample: Option<Time>,
     uncounted: UncountedFailures,
     notified: Notified,
     sick_node: SickNode,
@@ -85,10 +70,10 @@ impl Engine {
         Engine {
             transitions: Transitions::default(),
             pass_requested: false,
-            planning: Planning::default(),
+            planner: Planner::default(),
             backoff: RetryBackoff::default(),
             throttle: Throttle::new(setup.n_cores, setup.node_action_limit),
-            timers: Timers::default(),
+            next_load_sample: None,
             uncounted: UncountedFailures::default(),
             notified: Notified::default(),
             sick_node: SickNode::default(),
@@ -113,8 +98,9 @@ impl Engine {
         &mut self.sick_node
     }
 
+    /// Requests a plan for when only slow actions run, or none. The transitions continue.
     pub fn plan_soon(&mut self) {
-        self.transitions.plan_soon();
+        self.planner.on_change_without_abort();
     }
 
     pub fn in_transition(&self) -> bool {
@@ -124,14 +110,10 @@ impl Engine {
     /// Whether the DC may plan, or complete a join, although a transition has not ended.
     pub fn awaits_only_slow_actions(&self, cx: &Context<'_>) -> bool {
         !self.pass_requested
-            && self.transitions.slow_from(cx.now.mono).is_none()
-            && self.allows_another_graph(cx)
-    }
-
-    fn allows_another_graph(&self, cx: &Context<'_>) -> bool {
-        // Only a plan shows whether an inherited action has ended.
-        (cx.options.concurrent_transitions || self.transitions.active().next().is_none())
-            && self.transitions.allow_another(cx.flags.shutdown)
+            && self.planner.allows_overlap(cx.flags.shutdown)
+            && self
+                .transitions
+                .have_only_slow_actions(cx.now.mono, cx.options.concurrent_transitions)
     }
 
     /// Whether the latest scheduler input had a node with this id.
@@ -162,6 +144,9 @@ impl Engine {
     /// Completes an action. A failed action must be marked as failed first.
     pub fn confirm(&mut self, id: ActionId) {
         self.transitions.finish(id);
+        if self.transitions.graph(id.transition).is_some_and(|graph| graph.abort_priority > 0) {
+            self.planner.on_action_ended_after_abort(id.transition);
+        }
         self.request_pass();
     }
 
@@ -178,7 +163,7 @@ impl Engine {
         self.throttle.set_limit(options.node_action_limit);
         let target = f64::from(options.load_threshold) / 100.0;
         if std::mem::replace(&mut self.throttle.target, target) != target {
-            self.timers.load = self.timers.load.map(|_| now);
+            self.next_load_sample = self.next_load_sample.map(|_| now);
         }
         self.request_pass();
     }
@@ -193,11 +178,11 @@ impl Engine {
 
     /// Starts sampling this host's load, unless that has already started.
     pub fn start_sampling(&mut self, now: Time) {
-        self.timers.load.get_or_insert(now + Duration::from_secs(1));
+        self.next_load_sample.get_or_insert(now + Duration::from_secs(1));
     }
 
     pub fn on_quorum_gained(&mut self, now: Time) {
-        self.timers.quorum_gained = Some(now + QUORUM_DELAY);
+        self.planner.on_quorum_gained(now);
     }
 
     /// Call when this controller has not run for a while, and while the ring delivers nothing. The
@@ -206,7 +191,7 @@ impl Engine {
     pub fn wait_for_unread(&mut self, now: Time) {
         let earliest = now + CATCH_UP_TIME;
         self.transitions.active_mut().for_each(|graph| graph.postpone_deadlines(earliest));
-        self.planning.postpone_deadline(earliest);
+        self.planner.on_controller_stalled(earliest);
     }
 
     /// The ring has delivered nothing for this time, so the running actions may only begin now.
@@ -214,17 +199,16 @@ impl Engine {
         self.transitions.active_mut().for_each(|graph| graph.extend_deadlines(stall));
     }
 
-    pub fn stop_recheck_timer(&mut self) {
-        self.timers.recheck = None;
+    /// Call when the controller enters any other state than [`State::Idle`].
+    pub fn on_busy(&mut self) {
+        self.planner.on_dc_became_busy();
     }
 
     pub fn next_deadline(&self) -> Option<Time> {
-        let Timers { recheck, transition, quorum_gained, scores, slow, load } = self.timers;
-        [recheck, transition, quorum_gained, scores, slow, load]
+        self.next_load_sample
             .into_iter()
-            .flatten()
             .chain(self.transitions.active().filter_map(Graph::next_deadline))
-            .chain(self.planning.next_deadline())
+            .chain(self.planner.next_deadline())
             .chain(self.backoff.next_deadline())
             .min()
     }
@@ -248,10 +232,9 @@ impl EngineHandler<'_> {
                 "The scheduler's reply has no transition graph; invoking the scheduler again. If \
                  this repeats, report it as a bug",
             );
-            self.cx.fsm.queue_input(FsmInput::PeCalc, Cause::Internal, "do_te_invoke");
-            return;
+            return self.carry_out([self.engine.planner.on_graph_missing()]);
         };
-        if self.engine.timers.transition.is_some() {
+        if self.engine.planner.is_in_transition_delay() {
             self.cx.log(Priority::Debug, "Discarding new graph: transition-delay has not elapsed");
             return;
         }
@@ -267,16 +250,13 @@ impl EngineHandler<'_> {
             self.cx.fsm.raise_error(FsmInput::Error, "do_te_invoke");
             return;
         };
-        graph.is_partial = message.has(PARTIAL);
+        graph.scope = if message.has(PARTIAL) { Scope::Partial } else { Scope::Whole };
         if !self.engine.transitions.may_start(&graph) {
             self.abort("Transition Active");
-            // A scheduler that has ignored the busy resources would do so again.
-            if !graph.is_partial && self.engine.transitions.active().all(|it| it.is_awaited) {
-                self.engine.transitions.clear_plan_due();
-            }
-            return;
+            return self.engine.planner.on_graph_rejected(graph.scope);
         }
-        if let Some(slow) = self.engine.transitions.running().next() {
+        let slow = self.engine.transitions.running().next();
+        if let Some(slow) = slow {
             let text = format!(
                 "Transition {} leaves out what depends on running actions, such as {} on {}",
                 graph.id,
@@ -284,8 +264,6 @@ impl EngineHandler<'_> {
                 slow.on_node()
             );
             self.cx.log(Priority::Notice, text);
-        } else {
-            self.engine.timers.scores = None;
         }
         let text = format!(
             "Processing graph {} (ref={}) derived from {source}",
@@ -294,6 +272,7 @@ impl EngineHandler<'_> {
         );
         self.cx.log(Priority::Info, text);
         let has_work = graph.actions().any(|action| action.kind != Kind::Pseudo);
+        self.engine.planner.on_transition_started(graph.id, graph.scope, slow.is_some());
         self.engine.transitions.start(graph);
         if self.engine.sick_node.read_reply(message) && has_work {
             // Only the next run can confirm that the node is empty.
@@ -305,6 +284,7 @@ impl EngineHandler<'_> {
 
     pub fn reset_graph(&mut self) {
         self.engine.transitions = Transitions::default();
+        self.engine.planner.on_dc_role_changed();
         self.engine.notified = Notified::default();
         self.engine.sick_node.forget_answer();
         self.engine.backoff.reset();
@@ -336,27 +316,25 @@ impl EngineHandler<'_> {
         Some(transitions.fire(batch_limit, |node| throttle.limit(node)))
     }
 
-    /// Each action requests another pass when it completes.
-    /// [`start_recheck_timer`](Self::start_recheck_timer) explains `fencing_retry`.
+    /// Each action requests another pass when it completes. `fencing_retry` is the time until failed
+    /// fencing has to be retried.
     pub fn end_pass(&mut self, fencing_retry: Option<Duration>) {
-        for (transition, pass) in self.engine.transitions.end_pass(self.cx.now.mono) {
+        let now = self.cx.now.mono;
+        for (transition, pass) in self.engine.transitions.end_pass() {
+            self.engine.planner.on_transition_ended(transition);
             self.graph_done(transition, pass);
         }
-        let (now, state) = (self.cx.now.mono, self.cx.fsm.state());
-        let Engine { transitions, timers, .. } = &mut *self.engine;
-        timers.slow = transitions.next_pass(now);
-        if transitions.have_ended() {
-            self.all_graphs_done();
-        } else if transitions.is_plan_due() {
-            if self.engine.awaits_only_slow_actions(&self.cx) {
-                self.request_next_plan();
-            }
-        } else if timers.recheck.is_none()
-            && state == State::TransitionEngine
-            && self.engine.awaits_only_slow_actions(&self.cx)
-        {
-            self.start_recheck_timer(fencing_retry);
+        if self.engine.transitions.expire_inherited(now) {
+            self.engine.plan_soon();
         }
+        let (situation, recheck) = (self.situation(), self.recheck_after(fencing_retry));
+        let Engine { planner, transitions, pass_requested, .. } = &mut *self.engine;
+        let are_concurrent_allowed = self.cx.options.concurrent_transitions;
+        let decision =
+            planner.on_pass_ended(situation, transitions.next_pass(now), recheck, || {
+                !*pass_requested && transitions.have_only_slow_actions(now, are_concurrent_allowed)
+            });
+        self.carry_out(decision);
     }
 
     fn graph_done(&mut self, transition: i32, pass: Pass) {
@@ -380,43 +358,9 @@ impl EngineHandler<'_> {
         self.count_transition(transition);
     }
 
-    fn all_graphs_done(&mut self) {
-        let graph = self.engine.transitions.latest_mut();
-        match std::mem::replace(&mut graph.completion, Completion::Done) {
-            Completion::Done | Completion::Wait => {
-                self.engine.notified = Notified::default();
-                if self.cx.fsm.state() == State::TransitionEngine {
-                    self.cx.fsm.queue_input(FsmInput::TeSuccess, Cause::Internal, "notify_crmd");
-                }
-            }
-            Completion::Restart => self.request_next_plan(),
-            Completion::Shutdown => {
-                let input =
-                    if self.cx.flags.shutdown { FsmInput::Stop } else { FsmInput::Terminate };
-                self.cx.fsm.queue_input(input, Cause::Internal, "notify_crmd");
-            }
-        }
-    }
-
-    fn request_next_plan(&mut self) {
-        self.engine.transitions.clear_plan_due();
-        let delay = self.cx.options.transition_delay;
-        match self.cx.fsm.state() {
-            State::TransitionEngine if delay.is_zero() => {
-                self.cx.fsm.queue_input(FsmInput::PeCalc, Cause::Internal, "notify_crmd");
-            }
-            State::TransitionEngine => self.engine.timers.transition = self.cx.after(delay),
-            State::PolicyEngine => {
-                self.cx.fsm.queue_actions(Actions::of(&[Action::PeInvoke]), None);
-            }
-            // An election or a join ends with a plan.
-            _ => {}
-        }
-    }
-
     /// Starts no further actions of the current transitions, and plans a new one.
     pub fn abort(&mut self, reason: &str) {
-        self.abort_with(INFINITY, Completion::Restart, reason);
+        self.abort_with(INFINITY, Completion::PlanAgain, reason);
     }
 
     /// Plans again, but lets the current transitions go on.
@@ -435,44 +379,37 @@ impl EngineHandler<'_> {
         if self.is_inactive() {
             return;
         }
-        self.engine.planning.invalidate();
-        if !self.engine.in_transition() {
-            // One CIB change can cause hundreds of aborts.
-            if self.cx.fsm.is_queued(FsmInput::PeCalc) {
-                return;
-            }
-            let text = format!(
-                "Transition {} aborted: {reason} | complete=true",
-                self.engine.latest_graph().id
-            );
-            self.cx.log(Priority::Info, text);
-            if self.cx.options.transition_delay.is_zero() {
-                self.cx.fsm.queue_input(
-                    FsmInput::PeCalc,
-                    Cause::Internal,
-                    "abort_transition_graph",
-                );
-            } else {
-                self.engine.timers.transition = self.cx.after(self.cx.options.transition_delay);
-            }
-            return;
+        if self.engine.in_transition() {
+            return self.abort_graphs(completion, reason, |graph| graph.abort(priority));
         }
-        self.abort_graphs(completion, reason, |it| it.abort(priority, completion, reason));
+        let situation = self.situation();
+        if !situation.is_plan_queued {
+            let latest = self.engine.latest_graph().id;
+            let text = format!("Transition {latest} aborted: {reason} | complete=true");
+            self.cx.log(Priority::Info, text);
+        }
+        let decision = self.engine.planner.on_change_between_transitions(situation);
+        self.carry_out(decision);
     }
 
-    /// Logs the graphs that `abort` changes, and requests a pass.
+    /// Applies `abort` to each running graph, and requests a pass. Logs the transitions for which
+    /// `abort` returns true, or whose completion changes.
     fn abort_graphs(
         &mut self,
         completion: Completion,
         reason: &str,
         abort: impl Fn(&mut Graph) -> bool,
     ) {
-        for transition in self.engine.transitions.abort(completion, abort) {
-            let text = format!(
-                "Transition {transition} aborted: {reason} | complete=false, action on completion: {}",
-                self.engine.latest_graph().completion.as_str()
-            );
-            self.cx.log(Priority::Notice, text);
+        let with_new_completion = self.engine.planner.on_transitions_aborted(completion);
+        for graph in self.engine.transitions.active_mut() {
+            if abort(graph) || with_new_completion.contains(&graph.id) {
+                let text = format!(
+                    "Transition {} aborted: {reason} | complete=false, action on completion: {}",
+                    graph.id,
+                    self.engine.planner.completion().as_str()
+                );
+                self.cx.log(Priority::Notice, text);
+            }
         }
         self.engine.request_pass();
     }
@@ -512,23 +449,6 @@ impl EngineHandler<'_> {
         }
     }
 
-    /// Schedules the next scheduler run while the DC is idle or waits for slow actions: after
-    /// `cluster-recheck-interval`, at the graph's `recheck_by` time, or after `fencing_retry` (the
-    /// delay until failed fencing has to be retried), whichever is first.
-    pub fn start_recheck_timer(&mut self, fencing_retry: Option<Duration>) {
-        let mut period = self.cx.options.recheck_interval;
-        if let Some(recheck_by) = self.engine.latest_graph().recheck_by {
-            let left = recheck_by.saturating_sub(self.cx.unix_seconds());
-            let until =
-                if left == 0 { Duration::from_millis(500) } else { Duration::from_secs(left) };
-            period = if period.is_zero() { until } else { period.min(until) };
-        }
-        if let Some(again) = fencing_retry {
-            period = if period.is_zero() { again } else { period.min(again) };
-        }
-        self.engine.timers.recheck = if period.is_zero() { None } else { self.cx.after(period) };
-    }
-
     pub fn on_load(&mut self, sample: Sample) {
         if let Some(mode) = self.engine.throttle.update_mode(sample) {
             if mode >= Mode::High {
@@ -546,46 +466,13 @@ impl EngineHandler<'_> {
         }
     }
 
-    /// Handles the timers that start the next transition.
-    pub fn on_planning_timeout(&mut self) {
-        let (timers, now) = (&mut self.engine.timers, self.cx.now.mono);
-        let must_recheck = due(&mut timers.recheck, now);
-        if due(&mut timers.transition, now) || must_recheck && self.cx.fsm.state() == State::Idle {
-            self.cx.fsm.queue_input(FsmInput::PeCalc, Cause::Timer, "crm_timer_popped");
-        }
-        if due(&mut timers.slow, now) {
-            self.engine.request_pass();
-        }
-        if must_recheck && self.engine.in_transition() {
-            self.engine.transitions.plan_soon();
-            self.engine.request_pass();
-        }
-    }
-
-    /// Handles the timers for quorum, the scheduler's reply and load samples.
+    /// Handles the planner's timers that abort, and the timer for load samples.
     pub fn on_timeout(&mut self) {
+        let decisions = self.engine.planner.on_abort_timeout(self.situation());
+        self.carry_out(decisions);
         let now = self.cx.now.mono;
-        if due(&mut self.engine.timers.quorum_gained, now) {
-            self.abort("Quorum gained");
-        }
-        if due(&mut self.engine.timers.scores, now) && self.engine.in_transition() {
-            self.abort(SCORES_CHANGED);
-        }
-        if self.engine.planning.next_deadline().is_some_and(|at| at <= now) {
-            self.engine.planning.cancel_request();
-            if self.cx.flags.is_dc {
-                let text = format!(
-                    "The scheduler did not answer within {}s; stopping pacemaker on this node. \
-                     Check the log of pacemaker-schedulerd, then run `systemctl start pacemaker`",
-                    schedule::SCHEDULER_TIMEOUT.as_secs()
-                );
-                self.cx.log(Priority::Crit, text);
-                // `CrmExit::Fatal`: pacemakerd does not respawn the daemon.
-                self.cx.halt(100);
-            }
-        }
-        if due(&mut self.engine.timers.load, now) {
-            self.engine.timers.load = self.cx.after(Duration::from_secs(30));
+        if due(&mut self.engine.next_load_sample, now) {
+            self.engine.next_load_sample = self.cx.after(Duration::from_secs(30));
             self.cx.out.request_load();
         }
     }

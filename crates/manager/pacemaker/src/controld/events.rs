@@ -11,8 +11,9 @@ use super::fsm::{Cause, FsmInput, State};
 use super::options::{Options, watchdog_nodes};
 use super::outbox::CibCall;
 use super::output::{CibRequest, Output, Service, cib_option};
+use super::planner::Completion;
 use super::transition::diff;
-use super::transition::graph::{Completion, INFINITY};
+use super::transition::graph::INFINITY;
 use crate::alerts::Alerts;
 
 /// The configuration that the controller reads: options, alerts, jobs, and the watchdog fence device
@@ -147,7 +148,7 @@ impl Controller {
                         ResultCode::from_wire(rc)
                     );
                     self.out.log(Priority::Crit, text);
-                    self.engine().abort_with(INFINITY, Completion::Shutdown, "CIB update failed");
+                    self.engine().abort_with(INFINITY, Completion::ShutDown, "CIB update failed");
                 }
             }
             CibCall::Adopted { node } => self.operations().on_adopted_history(&node, output),

@@ -24,9 +24,10 @@ use super::nodes::{Nodes, Phase};
 use super::operations::{Operations, OperationsHandler};
 
 use super::output::{Output, Service};
+use super::planner::Completion;
 use super::timers::due;
 use super::transition::action::GraphAction;
-use super::transition::graph::{Completion, INFINITY};
+use super::transition::graph::INFINITY;
 
 use crate::cluster::election::Election;
 
@@ -352,7 +353,11 @@ impl FencingHandler<'_> {
                 ),
             );
             self.fencing.waiting_for_fencer = true;
-            return self.fail_fencing(action.id, Completion::Wait, "No connection to the fencer");
+            return self.fail_fencing(
+                action.id,
+                Completion::AwaitChange,
+                "No connection to the fencer",
+            );
         }
         if kind != "on"
             && let Some(id) = self.cx.group.id_of(&target)
@@ -432,7 +437,7 @@ impl FencingHandler<'_> {
                      new transition"
                 );
                 self.cx.log(Priority::Notice, text);
-                return self.fail_fencing(action, Completion::Restart, "Fencing target rejoined");
+                return self.fail_fencing(action, Completion::PlanAgain, "Fencing target rejoined");
             }
             if kind == "on" {
                 let now = self.cx.now.unix_seconds.to_string();
@@ -467,15 +472,15 @@ impl FencingHandler<'_> {
         };
         let no_device = reply.status == status::NO_FENCE_DEVICE;
         let mut completion =
-            if no_device || too_many { Completion::Wait } else { Completion::Restart };
+            if no_device || too_many { Completion::AwaitChange } else { Completion::PlanAgain };
         self.cx.log(
             Priority::Warning,
             format!(
                 "Fence operation {tag} for {target} failed: {reason} (aborting transition{})",
-                if completion == Completion::Wait { " and giving up for now" } else { "" }
+                if completion == Completion::AwaitChange { " and giving up for now" } else { "" }
             ),
         );
-        if completion == Completion::Wait {
+        if completion == Completion::AwaitChange {
             self.fencing.give_up(&target, self.cx.now.mono);
             if self.cx.options.suicide_without_quorum
                 && !self.cx.quorum.is_quorate
@@ -485,7 +490,7 @@ impl FencingHandler<'_> {
                             itself as no-quorum-policy demands. Check its fence devices with \
                             `quorate doctor`";
                 self.cx.log(Priority::Error, text);
-                completion = Completion::Restart;
+                completion = Completion::PlanAgain;
             }
         }
         if !current {

@@ -25,6 +25,7 @@ mod operations;
 mod options;
 mod outbox;
 pub mod output;
+mod planner;
 pub mod proxy;
 mod routing;
 pub mod shell;

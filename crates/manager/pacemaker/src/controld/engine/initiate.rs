@@ -112,9 +112,7 @@ impl EngineHandler<'_> {
         if *task == Task::Shutdown {
             if own {
                 self.cx.log(Priority::Info, "crm-event: do_shutdown is a local shutdown");
-                let graph = self.engine.transitions.latest_mut();
-                graph.completion = Completion::Shutdown;
-                graph.abort_reason = "local shutdown".to_owned();
+                self.engine.planner.on_own_shutdown_reached();
                 return Initiated { delegated: None, is_done: true };
             }
             delegated =

@@ -6,6 +6,7 @@ use cib::history::Entry;
 use cib::task::{OpKey, OpKeyParts};
 
 use super::*;
+use crate::controld::planner::ScoreChange;
 use crate::controld::transition::action::{Removal, Removed};
 use crate::controld::transition::diff::{self, Attribute, Reaction};
 use crate::controld::transition::result::{Record, RecordError, ResultKind};
@@ -72,9 +73,9 @@ impl EngineHandler<'_> {
                             }
                             Attribute::FailureRecord => {}
                         }
-                        if !(matches!(what, Attribute::PromotionScore(_)) && self.collect_scores())
-                        {
-                            self.abort(reason);
+                        match what {
+                            Attribute::PromotionScore(_) => self.on_promotion_score_changed(reason),
+                            _ => self.abort(reason),
                         }
                     }
                     only_awaited = last;
@@ -100,23 +101,12 @@ impl EngineHandler<'_> {
         }
     }
 
-    /// Lets a large transition continue for a moment after a promotion score has changed. Planning
-    /// it again is expensive, and other agents are about to set their scores. Returns false if the
-    /// transition must be aborted now.
-    fn collect_scores(&mut self) -> bool {
-        const ACTIONS_MIN: usize = 100;
-        const PER_ACTION: Duration = Duration::from_millis(2);
-        const DELAY_MAX: Duration = Duration::from_secs(5);
-        let Engine { transitions, timers, .. } = &mut *self.engine;
-        let graph = transitions.latest_mut();
-        let left = graph.counts().incomplete;
-        if graph.complete || graph.is_partial || graph.is_awaited || left < ACTIONS_MIN {
-            return false;
+    fn on_promotion_score_changed(&mut self, reason: &str) {
+        let n_actions_left = self.engine.latest_graph().counts().incomplete;
+        match self.engine.planner.on_promotion_score_changed(self.cx.now.mono, n_actions_left) {
+            ScoreChange::AbortNow => self.abort(reason),
+            ScoreChange::AbortLater => self.engine.transitions.latest_mut().outdate_scores(),
         }
-        graph.outdate_scores();
-        let delay = PER_ACTION.saturating_mul(u32::try_from(left).unwrap_or(u32::MAX));
-        timers.scores.get_or_insert(self.cx.now.mono + delay.min(DELAY_MAX));
-        true
     }
 
     /// Whether a history entry is the result of a running graph action.
@@ -244,12 +234,9 @@ impl EngineHandler<'_> {
         );
         self.cx.log(Priority::Info, text);
         if failed {
-            let (completion, reason) = (Completion::Restart, "Event failed");
+            let (completion, reason) = (Completion::PlanAgain, "Event failed");
             if finds_it_active {
-                self.engine.planning.invalidate();
-                self.abort_graphs(completion, reason, |it| {
-                    it.abort_except_probes(priority, completion, reason)
-                });
+                self.abort_graphs(completion, reason, |graph| graph.abort_except_probes(priority));
             } else {
                 self.abort_with(priority, completion, reason);
             }

@@ -21,7 +21,7 @@ impl EngineHandler<'_> {
             })
             .collect();
         // The cluster is not idle if everything waits for a slow action.
-        if graph.is_partial && !fenced && occurrences.is_empty() {
+        if graph.scope == Scope::Partial && !fenced && occurrences.is_empty() {
             return;
         }
         // `transition-delay` must not count as idle time.
@@ -52,10 +52,10 @@ impl EngineHandler<'_> {
     }
 
     pub fn on_backoff_timeout(&mut self) {
-        let due = self.engine.backoff.handle_timeout(self.cx.now.mono);
+        let has_delay_ended = self.engine.backoff.handle_timeout(self.cx.now.mono);
         self.report_backoff();
-        if due && self.cx.fsm.state() == State::PolicyEngine {
-            self.cx.fsm.queue_actions(Actions::of(&[Action::PeInvoke]), None);
+        if has_delay_ended {
+            self.carry_out(self.engine.planner.on_retry_delay_ended(self.situation()));
         }
     }
 

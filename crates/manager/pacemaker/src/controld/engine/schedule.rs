@@ -1,13 +1,15 @@
-//! Fetches the CIB and asks the scheduler for a transition.
+//! Carries out the decisions of the [`Planner`]: fetches the CIB and asks the scheduler for a
+//! transition.
 //!
 //! Source: `spec/pacemaker-cluster.md` §6.1–6.5.
 
 use super::*;
+use crate::controld::fsm::{Action, Actions, Cause};
 use crate::controld::output::{CibRequest, Service};
-use crate::controld::transition::planning::{Blocker, Reply};
+use crate::controld::planner::{
+    Blocker, DcActivity, Decision, RecheckAfter, Reply, SCHEDULER_TIMEOUT, Situation, Trigger,
+};
 use crate::schedulerd::add_busy;
-
-pub(super) const SCHEDULER_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// The state outside the transition engine that determines whether the scheduler may run.
 #[derive(Clone, Copy, Debug)]
@@ -19,6 +21,101 @@ pub struct Readiness {
 }
 
 impl EngineHandler<'_> {
+    pub(super) fn situation(&self) -> Situation {
+        Situation {
+            now: self.cx.now.mono,
+            dc: match self.cx.fsm.state() {
+                State::Idle => DcActivity::Idle,
+                State::PolicyEngine => DcActivity::Planning,
+                State::TransitionEngine => DcActivity::Executing,
+                _ => DcActivity::Other,
+            },
+            in_transition: self.engine.in_transition(),
+            is_plan_queued: self.cx.fsm.is_queued(FsmInput::PeCalc),
+            is_shutdown_requested: self.cx.flags.shutdown,
+            transition_delay: self.cx.options.transition_delay,
+        }
+    }
+
+    /// `fencing_retry` is the time until failed fencing has to be retried.
+    pub(super) fn recheck_after(&self, fencing_retry: Option<Duration>) -> RecheckAfter {
+        let until = |unix_seconds: u64| {
+            Duration::from_secs(unix_seconds.saturating_sub(self.cx.unix_seconds()))
+        };
+        RecheckAfter {
+            interval: self.cx.options.recheck_interval,
+            plan_expiry: self.engine.latest_graph().recheck_by.map(until),
+            fencing_retry,
+        }
+    }
+
+    /// Carries out the planner's decisions, in order. Strings such as `"notify_crmd"` are the origin
+    /// of an input, which appears in the log.
+    pub(super) fn carry_out(&mut self, decisions: impl IntoIterator<Item = Decision>) {
+        for decision in decisions {
+            match decision {
+                Decision::Plan(trigger) => {
+                    let (cause, origin) = match trigger {
+                        Trigger::TransitionProgress => (Cause::Internal, "notify_crmd"),
+                        Trigger::Change => (Cause::Internal, "abort_transition_graph"),
+                        Trigger::Timer => (Cause::Timer, "crm_timer_popped"),
+                        Trigger::MissingGraph => (Cause::Internal, "do_te_invoke"),
+                    };
+                    self.cx.fsm.queue_input(FsmInput::PeCalc, cause, origin);
+                }
+                Decision::RepeatRequest => {
+                    self.cx.fsm.queue_actions(Actions::of(&[Action::PeInvoke]), None);
+                }
+                Decision::FetchCib => self.cx.out.cib(CibCall::Schedule, CibRequest::whole()),
+                Decision::Abort(reason) => self.abort(reason),
+                Decision::RunPass => self.engine.request_pass(),
+                Decision::BecomeIdle => {
+                    self.engine.notified = Notified::default();
+                    if self.cx.fsm.state() == State::TransitionEngine {
+                        self.cx.fsm.queue_input(
+                            FsmInput::TeSuccess,
+                            Cause::Internal,
+                            "notify_crmd",
+                        );
+                    }
+                }
+                Decision::ShutDown => {
+                    let input =
+                        if self.cx.flags.shutdown { FsmInput::Stop } else { FsmInput::Terminate };
+                    self.cx.fsm.queue_input(input, Cause::Internal, "notify_crmd");
+                }
+                Decision::GiveUpOnScheduler => self.give_up_on_scheduler(),
+            }
+        }
+    }
+
+    fn give_up_on_scheduler(&mut self) {
+        if self.cx.flags.is_dc {
+            let text = format!(
+                "The scheduler did not answer within {}s; stopping pacemaker on this node. Check \
+                 the log of pacemaker-schedulerd, then run `systemctl start pacemaker`",
+                SCHEDULER_TIMEOUT.as_secs()
+            );
+            self.cx.log(Priority::Crit, text);
+            // `CrmExit::Fatal`: pacemakerd does not respawn the daemon.
+            self.cx.halt(100);
+        }
+    }
+
+    /// Call when the controller enters [`State::Idle`].
+    pub fn on_idle(&mut self, fencing_retry: Option<Duration>) {
+        let recheck = self.recheck_after(fencing_retry);
+        self.engine.planner.on_dc_became_idle(self.cx.now.mono, recheck);
+    }
+
+    /// Handles the timers that start the next transition.
+    pub fn on_planning_timeout(&mut self) {
+        let decisions = self.engine.planner.on_plan_timeout(self.situation());
+        self.carry_out(decisions);
+    }
+
+    /// Requests a plan. The steps that follow are [`accept_input`](Self::accept_input),
+    /// [`send_input`](Self::send_input) and [`on_scheduler_message`](Self::on_scheduler_message).
     pub fn invoke_scheduler(&mut self, readiness: Readiness) {
         if !self.cx.flags.is_dc {
             self.cx.log(Priority::Error, "Not invoking scheduler because not DC");
@@ -45,16 +142,13 @@ impl EngineHandler<'_> {
         }
         self.engine.backoff.plan_requested(self.cx.now.mono);
         let blocker = if readiness.awaits_controller {
-            Some(Blocker::Controller)
+            Some(Blocker::PeerRestart)
         } else {
-            // Our pending CIB updates would invalidate the result at once. The reply to the last
-            // one calls this function again.
-            (self.cx.out.n_cib_writes() > 0).then_some(Blocker::Updates)
+            // The reply to the last update calls this function again.
+            (self.cx.out.n_cib_writes() > 0).then_some(Blocker::CibUpdates)
         };
-        if !self.engine.planning.request_plan(blocker) {
-            return;
-        }
-        self.cx.out.cib(CibCall::Schedule, CibRequest::whole());
+        let decision = self.engine.planner.on_plan_requested(blocker);
+        self.carry_out(decision);
     }
 
     /// Returns the fetched CIB if it is to be passed to [`send_input`](Self::send_input).
@@ -64,7 +158,7 @@ impl EngineHandler<'_> {
         cib: Option<&Element>,
         readiness: Readiness,
     ) -> Option<Element> {
-        let wanted = self.engine.planning.fetched();
+        let wanted = self.engine.planner.on_cib_fetched();
         if !wanted || !self.cx.flags.is_dc || self.cx.fsm.state() != State::PolicyEngine {
             return None;
         }
@@ -110,12 +204,14 @@ impl EngineHandler<'_> {
         }
         let mut request = self.cx.request("pe_calc", None, "pengine", "dc", Some(cib));
         self.engine.sick_node.add_question(&mut request);
-        if self.engine.allows_another_graph(&self.cx) {
-            self.engine.transitions.clear_plan_due();
-            self.engine.transitions.busy().into_iter().for_each(|it| add_busy(&mut request, it));
+        let Engine { planner, transitions, .. } = &mut *self.engine;
+        let is_overlap_allowed = planner.allows_overlap(self.cx.flags.shutdown)
+            && transitions.allow_another(self.cx.options.concurrent_transitions);
+        if is_overlap_allowed {
+            transitions.busy().into_iter().for_each(|busy| add_busy(&mut request, busy));
         }
-        let deadline = self.cx.now.mono + SCHEDULER_TIMEOUT;
-        self.engine.planning.request_sent(request.get("reference").unwrap_or(""), deadline);
+        let reference = request.get("reference").unwrap_or("");
+        planner.on_input_sent(self.cx.now.mono, reference, is_overlap_allowed);
         self.cx.out.push(Output::Scheduler(request));
     }
 
@@ -140,27 +236,27 @@ impl EngineHandler<'_> {
 
     pub fn on_scheduler_message(&mut self, message: &Element, readiness: Readiness) {
         if message.get("crm_task") == Some("pe_calc") && message.get("subt") == Some("response") {
-            match self.engine.planning.handle_reply(message.get("reference")) {
-                Reply::Plan if !readiness.awaits_controller => {
+            match self
+                .engine
+                .planner
+                .on_reply(message.get("reference"), readiness.awaits_controller)
+            {
+                Reply::Execute => {
                     self.cx.fsm.queue_message_input(
                         FsmInput::PeSuccess,
                         message,
                         "handle_response",
                     );
                 }
-                Reply::Plan => {
-                    // Actions sent to the restarting controller would be lost.
+                Reply::AwaitsPeerRestart => {
                     self.cx.log(
                         Priority::Info,
                         "Ignoring scheduler reply: waiting for a peer's controller",
                     );
-                    self.engine.planning.request_plan(Some(Blocker::Controller));
                 }
-                Reply::Outdated { again } => {
+                Reply::Outdated(decision) => {
                     self.cx.log(Priority::Info, "Superseded scheduler reply ignored");
-                    if again {
-                        self.plan_again();
-                    }
+                    self.carry_out(decision);
                 }
                 Reply::Unexpected => {
                     self.cx.log(Priority::Info, "Unexpected scheduler reply ignored")
@@ -169,42 +265,41 @@ impl EngineHandler<'_> {
         }
     }
 
-    /// Invokes the scheduler again after a blocker has cleared.
-    fn plan_again(&mut self) {
-        self.cx.fsm.queue_actions(Actions::of(&[Action::PeInvoke]), None);
-    }
-
     /// Call when a reason for [`Readiness::awaits_controller`] has ended.
     pub fn on_wait_ended(&mut self) {
-        if self.engine.planning.unblock(Blocker::Controller) {
-            self.plan_again();
-        }
+        let decision = self.engine.planner.on_blocker_ended(Blocker::PeerRestart);
+        self.carry_out(decision);
     }
 
     /// Call after each reply of the CIB manager.
     pub fn on_cib_replied(&mut self, readiness: Readiness) {
-        if self.cx.out.n_cib_writes() == 0 && self.engine.planning.unblock(Blocker::Updates) {
+        if self.cx.out.n_cib_writes() > 0 {
+            return;
+        }
+        // The request is repeated at once, ahead of the inputs that the reply has queued.
+        if self.engine.planner.on_blocker_ended(Blocker::CibUpdates)
+            == Some(Decision::RepeatRequest)
+        {
             self.invoke_scheduler(readiness);
         }
     }
 
     pub fn on_cib_lost(&mut self) {
-        self.engine.planning.cancel_fetch();
+        self.engine.planner.on_cib_lost();
     }
 
     /// Abandons the pending scheduler request, and repeats it if the scheduler is still required.
     pub fn on_scheduler_lost(&mut self) {
-        let waiting = self.engine.planning.cancel_request();
-        if self.cx.flags.pe_required {
-            self.cx.log(Priority::Error, "Lost connection to the scheduler");
-            if waiting || self.cx.fsm.state() == State::PolicyEngine {
-                self.plan_again();
-            }
+        if !self.cx.flags.pe_required {
+            return self.cancel_scheduler_request();
         }
+        self.cx.log(Priority::Error, "Lost connection to the scheduler");
+        let decision = self.engine.planner.on_scheduler_lost(self.situation());
+        self.carry_out(decision);
     }
 
     pub fn cancel_scheduler_request(&mut self) {
-        self.engine.planning.cancel_request();
+        self.engine.planner.on_scheduler_released();
     }
 }
 

@@ -22,9 +22,6 @@ use super::job_slots::{JobSlots, Limit, Queue};
 /// The highest abort priority.
 pub const INFINITY: i32 = 1_000_000;
 
-/// The reason to abort after [`Graph::outdate_scores`].
-pub const SCORES_CHANGED: &str = "Transient attribute change";
-
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Stage {
     /// Waiting for this many inputs.
@@ -53,29 +50,12 @@ struct Synapse {
     stage: Stage,
 }
 
-/// What to do when the graph completes. Later variants take precedence.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum Completion {
-    /// Become idle.
-    Done,
-    /// Wait for something to change.
-    Wait,
-    /// Ask the scheduler again.
-    Restart,
-    /// Shut down this controller.
-    Shutdown,
-}
-
-impl Completion {
-    /// The name used in logs.
-    pub const fn as_str(self) -> &'static str {
-        match self {
-            Completion::Done => "done",
-            Completion::Wait => "stop",
-            Completion::Restart => "restart",
-            Completion::Shutdown => "shutdown",
-        }
-    }
+/// How much of the scheduler's plan a graph has.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Scope {
+    Whole,
+    /// The scheduler has left out what depends on actions that were still running.
+    Partial,
 }
 
 /// The outcome of one pass over the graph, that is, one call of [`Graph::fire`].
@@ -126,16 +106,11 @@ pub struct Graph {
     pub recheck_by: Option<u64>,
     /// Nothing is left to do.
     pub complete: bool,
-    pub completion: Completion,
-    /// The scheduler has left out what depends on the actions of earlier graphs.
-    pub is_partial: bool,
-    /// The scheduler has left out of a later plan what depends on this graph's actions.
-    pub is_awaited: bool,
+    pub scope: Scope,
     /// Actions of a lower priority do not start any more.
     pub abort_priority: i32,
     /// The abort priority for probes, which continue after another probe's unexpected result.
     probes_abort_priority: i32,
-    pub abort_reason: String,
     /// A promotion score has changed since the graph was planned.
     has_old_scores: bool,
     synapses: Vec<Synapse>,
@@ -156,7 +131,7 @@ pub struct Graph {
 }
 
 impl Default for Graph {
-    /// The blank graph of a new DC: complete, and a restart is due.
+    /// The blank graph of a new DC. It has no actions, and is complete.
     fn default() -> Graph {
         Graph {
             id: -1,
@@ -169,11 +144,8 @@ impl Default for Graph {
             failed_stop_offset: "INFINITY".to_owned(),
             recheck_by: None,
             complete: true,
-            completion: Completion::Restart,
-            is_partial: false,
-            is_awaited: false,
+            scope: Scope::Whole,
             abort_priority: 0,
-            abort_reason: String::new(),
             has_old_scores: false,
             synapses: Vec::new(),
             positions: BTreeMap::new(),
@@ -210,7 +182,6 @@ impl Graph {
                 .filter(|limit| *limit > 0),
             recheck_by: number(xml, "recheck-by").and_then(|at| at.try_into().ok()),
             complete: false,
-            completion: Completion::Done,
             ..Graph::default()
         };
         if let Some(offset) = xml.get("failed-start-offset") {
@@ -305,7 +276,7 @@ impl Graph {
             if self.has_old_scores
                 && self.synapses[at].actions.iter().any(GraphAction::changes_role)
             {
-                self.abort(INFINITY, Completion::Restart, SCORES_CHANGED);
+                self.abort(INFINITY);
             }
             let may_start = self.may_start(at);
             let synapse = &mut self.synapses[at];
@@ -425,43 +396,25 @@ impl Graph {
         }
     }
 
-    /// Prevents actions below `priority` from starting. Returns whether anything changed.
-    pub fn abort(&mut self, priority: i32, completion: Completion, reason: &str) -> bool {
+    /// Prevents actions below `priority` from starting. Returns whether
+    /// [`abort_priority`](Self::abort_priority) has risen.
+    pub fn abort(&mut self, priority: i32) -> bool {
         self.probes_abort_priority = self.probes_abort_priority.max(priority);
-        self.abort_except_probes(priority, completion, reason)
-    }
-
-    /// Notes that a promotion score has changed. The graph continues until it would promote or
-    /// demote, and the scheduler runs again afterwards.
-    pub fn outdate_scores(&mut self) {
-        self.has_old_scores = true;
-        self.plan_again_afterwards();
-    }
-
-    /// The graph continues, and the scheduler runs again when it has ended.
-    pub fn plan_again_afterwards(&mut self) {
-        self.completion = self.completion.max(Completion::Restart);
+        self.abort_except_probes(priority)
     }
 
     /// Like [`abort`](Self::abort), but probes continue. Otherwise each resource that is
     /// unexpectedly found active would cost a separate transition.
-    pub fn abort_except_probes(
-        &mut self,
-        priority: i32,
-        completion: Completion,
-        reason: &str,
-    ) -> bool {
-        let mut changed = false;
-        if self.abort_priority < priority {
-            self.abort_priority = priority;
-            self.abort_reason = reason.to_owned();
-            changed = true;
-        }
-        if self.completion < completion {
-            self.completion = completion;
-            changed = true;
-        }
-        changed
+    pub fn abort_except_probes(&mut self, priority: i32) -> bool {
+        let has_risen = self.abort_priority < priority;
+        self.abort_priority = self.abort_priority.max(priority);
+        has_risen
+    }
+
+    /// Notes that a promotion score has changed. The graph continues, and aborts itself before it
+    /// would promote or demote.
+    pub fn outdate_scores(&mut self) {
+        self.has_old_scores = true;
     }
 
     /// Fails the unfinished actions that run on a lost node or are routed through it, and returns

@@ -3,7 +3,7 @@
 //! Usually there is one. If it is aborted and only slow actions keep it from ending, the DC plans
 //! again and names the [busy](Transitions::busy) resources. The scheduler then returns a *partial*
 //! graph, without what depends on them (`scheduler::held`). A complete plan follows when all graphs
-//! have ended.
+//! have ended. `planner` decides when the DC plans.
 //!
 //! An abort applies to all graphs. The end of an action aborts none: two clones with slow
 //! notifications would interrupt each other indefinitely.
@@ -21,7 +21,7 @@ use scheduler::text::base_id;
 use xml::Element;
 
 use super::action::{GraphAction, Kind};
-use super::graph::{Completion, Graph, Pass};
+use super::graph::{Graph, Pass, Scope};
 use super::inherited::Inherited;
 
 /// An action is slow after this time. Waiting for the quick ones saves scheduler runs, and by now
@@ -38,11 +38,8 @@ pub struct ActionId {
 pub struct Transitions {
     /// Oldest first. Those that have ended stay until the next graph starts.
     earlier: Vec<Graph>,
-    /// Its `completion` says what follows the end of all graphs.
     latest: Graph,
     inherited: Inherited,
-    /// A new plan may differ from the last one, or hold less.
-    is_plan_due: bool,
 }
 
 impl Transitions {
@@ -99,13 +96,10 @@ impl Transitions {
 
     /// A restarted scheduler may repeat the number of a graph that still runs.
     pub fn may_start(&self, graph: &Graph) -> bool {
-        self.active().all(|it| graph.is_partial && it.id != graph.id)
+        self.active().all(|active| graph.scope == Scope::Partial && active.id != graph.id)
     }
 
-    pub fn start(&mut self, mut graph: Graph) {
-        if graph.is_partial {
-            graph.plan_again_afterwards();
-        }
+    pub fn start(&mut self, graph: Graph) {
         self.earlier.push(std::mem::replace(&mut self.latest, graph));
         self.earlier.retain(|it| !it.complete);
     }
@@ -124,24 +118,20 @@ impl Transitions {
     }
 
     /// Returns the numbers of the graphs that the last pass has ended.
-    pub fn end_pass(&mut self, now: Time) -> Vec<(i32, Pass)> {
-        let outcomes = self.active_mut().map(|it| (it.id, it.outcome()));
-        let ended =
-            Vec::from_iter(outcomes.filter(|it| matches!(it.1, Pass::Complete | Pass::Terminated)));
-        if self.inherited.expire(now)
-            || ended.iter().any(|(id, _)| self.graph(*id).is_some_and(|graph| graph.is_awaited))
-        {
-            self.plan_soon();
-        }
-        ended
+    pub fn end_pass(&mut self) -> Vec<(i32, Pass)> {
+        let outcomes = self.active_mut().map(|graph| (graph.id, graph.outcome()));
+        outcomes.filter(|(_, pass)| matches!(pass, Pass::Complete | Pass::Terminated)).collect()
+    }
+
+    /// Stops waiting for the actions of an earlier DC that have outlasted their timeout. Returns
+    /// whether there were any.
+    pub fn expire_inherited(&mut self, now: Time) -> bool {
+        self.inherited.expire(now)
     }
 
     pub fn finish(&mut self, id: ActionId) {
-        let Some(graph) = self.graph_mut(id.transition) else { return };
-        graph.finish(id.action);
-        // Without an abort, the graph itself runs what follows the action.
-        if graph.is_awaited && graph.abort_priority > 0 {
-            self.plan_soon();
+        if let Some(graph) = self.graph_mut(id.transition) {
+            graph.finish(id.action);
         }
     }
 
@@ -152,34 +142,8 @@ impl Transitions {
         })
     }
 
-    /// Applies `abort` to each graph, and returns the numbers of those that it has changed.
-    pub fn abort(
-        &mut self,
-        completion: Completion,
-        abort: impl Fn(&mut Graph) -> bool,
-    ) -> Vec<i32> {
-        let changed = self.active_mut().filter_map(|it| abort(it).then_some(it.id)).collect();
-        self.latest.completion = self.latest.completion.max(completion);
-        self.is_plan_due |= completion == Completion::Restart;
-        changed
-    }
-
-    /// Requests a plan for when only slow actions run, or none.
-    pub fn plan_soon(&mut self) {
-        self.is_plan_due = true;
-        self.latest.plan_again_afterwards();
-    }
-
-    pub fn is_plan_due(&self) -> bool {
-        self.is_plan_due
-    }
-
-    pub fn clear_plan_due(&mut self) {
-        self.is_plan_due = false;
-    }
-
     /// When the last of the running actions becomes slow, if that is still to come.
-    pub fn slow_from(&self, now: Time) -> Option<Time> {
+    fn slow_from(&self, now: Time) -> Option<Time> {
         self.running().map(|it| it.initiated_at + SLOW).max().filter(|at| now < *at)
     }
 
@@ -188,15 +152,21 @@ impl Transitions {
         self.slow_from(now).into_iter().chain(self.inherited.next_deadline()).min()
     }
 
-    /// A shutdown that was requested is in the last plan again. One after an error would be lost.
-    pub fn allow_another(&self, is_shutdown_requested: bool) -> bool {
-        (is_shutdown_requested || self.latest.completion != Completion::Shutdown)
-            && self.latest.unfinished().iter().all(|it| it.kind != Kind::Cluster)
+    /// Whether another graph may start before these have ended. `are_concurrent_allowed` is the
+    /// cluster option for concurrent transitions.
+    pub fn allow_another(&self, are_concurrent_allowed: bool) -> bool {
+        // Only a plan shows whether an inherited action has ended.
+        (are_concurrent_allowed || self.active().next().is_none())
+            && self.latest.unfinished().iter().all(|action| action.kind != Kind::Cluster)
+    }
+
+    /// Whether all running actions are slow, and [another graph may start](Self::allow_another).
+    pub fn have_only_slow_actions(&self, now: Time, are_concurrent_allowed: bool) -> bool {
+        self.slow_from(now).is_none() && self.allow_another(are_concurrent_allowed)
     }
 
     /// The resources and nodes of the unfinished actions, for a request to the scheduler.
-    pub fn busy(&mut self) -> Vec<Busy<'_>> {
-        self.active_mut().for_each(|it| it.is_awaited = true);
+    pub fn busy(&self) -> Vec<Busy<'_>> {
         let (mut all, mut seen) = (Vec::from_iter(self.inherited.busy()), BTreeSet::new());
         for action in self.active().flat_map(Graph::unfinished) {
             let Some(resource) = action.resource() else { continue };

@@ -50,21 +50,20 @@ fn a_failed_action_blocks_what_depends_on_it() {
     graph.action_mut(1).unwrap().failed = true;
     graph.finish(1);
     graph.finish(4);
-    graph.abort(1, Completion::Restart, "Event failed");
+    graph.abort(1);
     let (fired, outcome) = pass(&mut graph);
     assert_eq!((fired, outcome), (vec![], Pass::Complete));
-    assert_eq!(graph.completion, Completion::Restart);
     assert!(graph.counts().incomplete > 0);
 }
 
 #[test]
 fn an_abort_lets_only_higher_priorities_start() {
     let mut graph = graph();
-    graph.abort(5, Completion::Restart, "Configuration change");
+    graph.abort(5);
     assert_eq!(pass(&mut graph).0, [4]);
     assert_eq!(graph.counts().skipped, 1);
-    assert!(!graph.abort(3, Completion::Done, "later"), "a lower priority changes nothing");
-    assert_eq!(graph.abort_reason, "Configuration change");
+    assert!(!graph.abort(3), "a lower priority changes nothing");
+    assert_eq!(graph.abort_priority, 5);
 }
 
 /// The monitor of an operation whose failure has expired may fail again at once.
@@ -112,10 +111,10 @@ fn an_unexpected_probe_result_aborts_all_but_probes() {
     assert_eq!(graph.fire(0, |_| 1, &[]), [1]);
     graph.action_mut(1).unwrap().failed = true;
     graph.finish(1);
-    graph.abort_except_probes(1, Completion::Restart, "Event failed");
+    graph.abort_except_probes(1);
     assert_eq!(graph.fire(0, |_| 1, &[]), [3]);
     graph.finish(3);
-    graph.abort(1, Completion::Restart, "Event failed");
+    graph.abort(1);
     assert_eq!(graph.fire(0, |_| 1, &[]), [0; 0]);
     assert_eq!((graph.outcome(), graph.counts().skipped), (Pass::Complete, 2));
 }
@@ -159,7 +158,7 @@ fn the_actions_of_other_graphs_count_towards_each_limit() {
         assert_eq!(later.fire(batch_limit, |_| job_limit, &[&earlier]), [0; 0]);
         assert_eq!(later.outcome(), Pass::Pending);
         let mut aborted = later.clone();
-        aborted.abort(INFINITY, Completion::Restart, "");
+        aborted.abort(INFINITY);
         assert_eq!(aborted.outcome(), Pass::Complete);
         earlier.finish(1);
         assert_eq!(later.fire(batch_limit, |_| job_limit, &[&earlier]), [1]);
@@ -174,7 +173,7 @@ fn after_an_abort_only_actions_of_a_high_priority_remain_unfinished() {
         let mut graph = Graph::unpack(&xml::parse(&text).unwrap(), "", |_| false).unwrap();
         assert_eq!(unfinished(&graph), [1, 4, 2, 3]);
         pass(&mut graph);
-        graph.abort(INFINITY, Completion::Restart, "");
+        graph.abort(INFINITY);
         assert_eq!(unfinished(&graph), left);
     }
 }
