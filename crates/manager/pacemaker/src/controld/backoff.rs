@@ -65,12 +65,12 @@ pub struct RepeatedAction {
     pub until: Time,
 }
 
-/// When the scheduler may run.
+/// Whether a requested plan may be made now, or has to wait for the retry delay.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Verdict {
+pub enum PlanTiming {
     Now,
     /// Ask again when [`RetryBackoff::next_deadline`] has passed.
-    Wait,
+    AfterDelay,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -174,27 +174,27 @@ impl RetryBackoff {
         now: Time,
         conditions: ClusterConditions,
         threshold: impl FnOnce() -> u32,
-    ) -> Verdict {
+    ) -> PlanTiming {
         self.plan_requested(now);
         if self.conditions != conditions {
             self.reset();
             self.conditions = conditions;
         }
         match self.phase {
-            Phase::Delayed { until } if now < until => return Verdict::Wait,
+            Phase::Delayed { until } if now < until => return PlanTiming::AfterDelay,
             Phase::Requested { times } if FREE_REPEATS < times => {
                 let free = FREE_REPEATS.max(threshold().min(THRESHOLD_MAX));
                 if let Some(repeated) = self.repeated.as_mut().filter(|_| free < times) {
                     repeated.wait = repeated.wait.saturating_mul(2).clamp(WAIT_MIN, WAIT_MAX);
                     repeated.until = now + repeated.wait;
                     self.phase = Phase::Delayed { until: repeated.until };
-                    return Verdict::Wait;
+                    return PlanTiming::AfterDelay;
                 }
             }
             _ => {}
         }
         self.phase = Phase::Free;
-        Verdict::Now
+        PlanTiming::Now
     }
 
     /// Whether the action has failed since the last reset.

@@ -437,8 +437,8 @@ impl EngineHandler<'_> {
             .filter_map(|peer| Some((peer.name.clone()?.to_ascii_lowercase(), peer.uuid())))
             .collect();
         let router_uuid = |router: &str| by_name.get(&router.to_ascii_lowercase()).cloned();
-        let graphs = self.engine.transitions.active_mut().filter(|it| is_affected(it));
-        let n: usize = graphs.map(|it| it.fail_node(uuid, router_uuid)).sum();
+        let graphs = self.engine.transitions.active_mut().filter(|graph| is_affected(graph));
+        let n: usize = graphs.map(|graph| graph.fail_node(uuid, router_uuid)).sum();
         if n > 0 {
             let text = format!(
                 "{n} actions on lost node {name} will never complete; treating them as failed"

@@ -19,7 +19,7 @@ use xml::Element;
 
 use super::core::Controller;
 use super::fsm::{Action, Actions, Cause, FsmInput, State};
-use super::nodes::events::{Circumstances, GRACE, NodeEvent, Verdict};
+use super::nodes::events::{Circumstances, GRACE, NodeEvent, PresenceChange};
 use super::nodes::node_state::StateFields;
 use super::outbox::CibCall;
 use super::output::{Output, Service, cib_option};
@@ -61,11 +61,15 @@ impl Controller {
                     self.on_controller_changed(peer, node_left, circumstances);
                 }
                 NodeEvent::RestartsEnded => self.engine().on_wait_ended(),
-                NodeEvent::Verdict(verdict) => {
-                    if verdict != Verdict::Appeared {
+                NodeEvent::PresenceChanged(presence) => {
+                    if presence != PresenceChange::Appeared {
                         self.expect_dc();
                     }
-                    self.on_verdict(peer, verdict, matches!(change.what, Change::State(_)));
+                    self.on_presence_changed(
+                        peer,
+                        presence,
+                        matches!(change.what, Change::State(_)),
+                    );
                     self.engine.request_pass();
                 }
             }
@@ -80,8 +84,8 @@ impl Controller {
             }
             if let Some(peer) = self.group.peers().get(id).filter(|peer| !peer.online).cloned() {
                 let circumstances = self.circumstances(&peer);
-                let verdict = self.nodes.departed(&peer, circumstances);
-                self.on_verdict(&peer, verdict, false);
+                let presence = self.nodes.departed(&peer, circumstances);
+                self.on_presence_changed(&peer, presence, false);
             }
         }
     }
@@ -168,35 +172,35 @@ impl Controller {
     }
 
     /// Updates the join round, the transition and the node's state in the CIB.
-    fn on_verdict(&mut self, peer: &Peer, verdict: Verdict, ring_changed: bool) {
-        self.apply_verdict(peer, verdict, ring_changed);
+    fn on_presence_changed(&mut self, peer: &Peer, presence: PresenceChange, ring_changed: bool) {
+        self.apply_presence_change(peer, presence, ring_changed);
         // Whatever the reason, no controller will report the results of the node's actions.
-        if verdict != Verdict::Appeared {
+        if presence != PresenceChange::Appeared {
             self.engine().fail_incompletable(&peer.uuid(), peer.label());
         }
     }
 
-    fn apply_verdict(&mut self, peer: &Peer, verdict: Verdict, ring_changed: bool) {
+    fn apply_presence_change(&mut self, peer: &Peer, presence: PresenceChange, ring_changed: bool) {
         let name = peer.label();
         let mut fields =
             StateFields { cluster: ring_changed, peer: true, ..StateFields::default() };
-        match verdict {
-            Verdict::Restarting => {
+        match presence {
+            PresenceChange::Restarting => {
                 let text =
                     format!("Controller of {name} exited; waiting {GRACE:?} for it to restart");
                 self.out.log(Priority::Warning, text);
                 return self.join().check_state(ORIGIN);
             }
             _ if !self.flags.is_dc => return,
-            Verdict::Appeared if peer.is_active() => {
+            PresenceChange::Appeared if peer.is_active() => {
                 self.fsm.queue_input_first(FsmInput::NodeJoin, Cause::Internal, ORIGIN);
             }
             // The scheduler's plan says when `node-pending-timeout` ends.
-            Verdict::Appeared if self.options.has_pending_timeout => {
+            PresenceChange::Appeared if self.options.has_pending_timeout => {
                 self.engine().abort("Node pending");
             }
-            Verdict::Appeared | Verdict::AwaitsFencing => {}
-            Verdict::ShutDown { completes } => {
+            PresenceChange::Appeared | PresenceChange::AwaitsFencing => {}
+            PresenceChange::ShutDown { completes } => {
                 (fields.join, fields.expected) = (true, true);
                 if !peer.online {
                     self.join().check_state(ORIGIN);
@@ -206,14 +210,14 @@ impl Controller {
                     self.engine.confirm_action(action);
                 }
             }
-            Verdict::Fenced => {
+            PresenceChange::Fenced => {
                 self.out.log(Priority::Info, format!("{name} left because it was fenced"));
                 (fields.join, fields.expected) = (true, true);
                 self.join().check_state(ORIGIN);
                 // Its engine may have returned first, so that starts wait for its probes.
                 self.engine().plan_without_abort("Node left");
             }
-            Verdict::Failed => {
+            PresenceChange::Failed => {
                 let text = format!("Stonith/shutdown of node {name} was not expected");
                 self.out.log(Priority::Warning, text);
                 fields.join = true;

@@ -46,7 +46,7 @@ impl Fixture {
         let begun = self.now;
         self.backoff.plan_requested(self.now);
         while self.backoff.may_plan(self.now, self.conditions.clone(), || self.threshold)
-            == Verdict::Wait
+            == PlanTiming::AfterDelay
         {
             self.now = self.backoff.next_deadline().expect("a delay has a deadline");
         }
@@ -172,9 +172,8 @@ fn delayed() -> Fixture {
     }
     fixture.advance(50);
     fixture.backoff.record_transition(fixture.now, &restart());
-    let verdict =
-        fixture.backoff.may_plan(fixture.now, fixture.conditions.clone(), || NO_THRESHOLD);
-    assert_eq!(verdict, Verdict::Wait);
+    let timing = fixture.backoff.may_plan(fixture.now, fixture.conditions.clone(), || NO_THRESHOLD);
+    assert_eq!(timing, PlanTiming::AfterDelay);
     fixture
 }
 

@@ -3,7 +3,7 @@
 use pacemaker_client::retry_delay::{ATTRIBUTE, Notice};
 
 use super::*;
-use crate::controld::backoff::{ClusterConditions, Occurrence, RepeatedAction, Verdict};
+use crate::controld::backoff::{ClusterConditions, Occurrence, PlanTiming, RepeatedAction};
 use crate::controld::context::AttributeFlags;
 
 impl EngineHandler<'_> {
@@ -45,10 +45,10 @@ impl EngineHandler<'_> {
             members: members.map(|peer| peer.id).collect(),
             quorate: self.cx.quorum.is_quorate,
         };
-        let verdict =
+        let timing =
             self.engine.backoff.may_plan(self.cx.now.mono, conditions, || highest_threshold(cib));
         self.report_backoff();
-        verdict == Verdict::Now
+        timing == PlanTiming::Now
     }
 
     pub fn on_backoff_timeout(&mut self) {

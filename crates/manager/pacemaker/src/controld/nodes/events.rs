@@ -43,11 +43,12 @@ pub enum NodeEvent {
     /// No controller is restarting any more.
     RestartsEnded,
     /// What the change means for the node's resources. This is the last event of a change.
-    Verdict(Verdict),
+    PresenceChanged(PresenceChange),
 }
 
+/// How a node or its controller has arrived or left. For a departure, it gives the reason.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Verdict {
+pub enum PresenceChange {
     /// The node or its controller appeared.
     Appeared,
     /// Only its controller exited, and it has [`GRACE`] to restart.
@@ -129,11 +130,11 @@ impl Nodes {
             let node = self.node(id);
             node.state = node.state.grace_started(now.mono + GRACE);
             node.phase = Phase::None;
-            events.push(NodeEvent::Verdict(Verdict::Restarting));
+            events.push(NodeEvent::PresenceChanged(PresenceChange::Restarting));
             return events;
         }
-        let verdict = if appeared { Verdict::Appeared } else { self.departed(peer, local) };
-        events.push(NodeEvent::Verdict(verdict));
+        let presence = if appeared { PresenceChange::Appeared } else { self.departed(peer, local) };
+        events.push(NodeEvent::PresenceChanged(presence));
         events
     }
 
@@ -145,25 +146,25 @@ impl Nodes {
     }
 
     /// Decides why a node or its controller left. On the DC, the node also leaves the join round.
-    pub fn departed(&mut self, peer: &Peer, local: Circumstances) -> Verdict {
+    pub fn departed(&mut self, peer: &Peer, local: Circumstances) -> PresenceChange {
         let node = self.node(peer.id);
-        let verdict = match (local.down_action, node.state) {
-            (Some(DownAction::Fencing), _) => Verdict::AwaitsFencing,
+        let presence = match (local.down_action, node.state) {
+            (Some(DownAction::Fencing), _) => PresenceChange::AwaitsFencing,
             (Some(DownAction::Shutdown { .. }), _) if peer.online => {
-                return Verdict::ShutDown { completes: None };
+                return PresenceChange::ShutDown { completes: None };
             }
             (Some(DownAction::Shutdown { id, is_confirmed }), _) => {
                 let is_gone = peer.state != Some(PeerState::Member);
-                Verdict::ShutDown { completes: (is_gone && !is_confirmed).then_some(id) }
+                PresenceChange::ShutDown { completes: (is_gone && !is_confirmed).then_some(id) }
             }
-            (None, NodeState::Down { .. }) if !node.is_pending => Verdict::Fenced,
-            (None, _) => Verdict::Failed,
+            (None, NodeState::Down { .. }) if !node.is_pending => PresenceChange::Fenced,
+            (None, _) => PresenceChange::Failed,
         };
         if local.is_dc {
             node.phase = Phase::None;
-            if matches!(verdict, Verdict::ShutDown { .. }) {
+            if matches!(presence, PresenceChange::ShutDown { .. }) {
                 node.expected = Some(Expected::Down);
-            } else if verdict == Verdict::AwaitsFencing
+            } else if presence == PresenceChange::AwaitsFencing
                 && node.expected == Some(Expected::Down)
                 && !matches!(node.state, NodeState::Down { .. })
             {
@@ -171,6 +172,6 @@ impl Nodes {
                 node.expected = Some(Expected::Member);
             }
         }
-        verdict
+        presence
     }
 }

@@ -1,9 +1,9 @@
-//! Tests how the controller classifies a node's departure (its `Verdict`) when the loss, the
-//! fencing result and the rejoin arrive in different orders.
+//! Tests how the controller classifies a node's departure when the loss, the fencing result and the
+//! rejoin arrive in different orders.
 
 use base::Now;
 
-use super::events::{Circumstances, DownAction, NodeEvent, Verdict};
+use super::events::{Circumstances, DownAction, NodeEvent, PresenceChange};
 use super::*;
 
 const N: NodeId = NodeId(2);
@@ -157,9 +157,9 @@ impl Dc {
     }
 }
 
-fn verdict(events: &[NodeEvent]) -> Option<Verdict> {
+fn presence_change(events: &[NodeEvent]) -> Option<PresenceChange> {
     match events.last() {
-        Some(NodeEvent::Verdict(verdict)) => Some(*verdict),
+        Some(NodeEvent::PresenceChanged(presence)) => Some(*presence),
         _ => None,
     }
 }
@@ -167,23 +167,26 @@ fn verdict(events: &[NodeEvent]) -> Option<Verdict> {
 #[test]
 fn a_controller_that_restarts_in_time_is_not_a_failure() {
     let mut dc = Dc::new(None);
-    assert_eq!(verdict(&dc.controller(10, false)), Some(Verdict::Restarting));
+    assert_eq!(presence_change(&dc.controller(10, false)), Some(PresenceChange::Restarting));
     assert_eq!(dc.nodes.next_deadline(), Some(at(12)));
     let events = dc.controller(11, true);
     assert!(events.contains(&NodeEvent::RestartsEnded));
-    assert_eq!((verdict(&events), dc.nodes.next_deadline()), (Some(Verdict::Appeared), None));
+    assert_eq!(
+        (presence_change(&events), dc.nodes.next_deadline()),
+        (Some(PresenceChange::Appeared), None)
+    );
 }
 
 #[test]
 fn a_restarting_node_that_leaves_the_ring_has_failed_unless_it_was_fenced() {
-    for (is_fenced, expected) in [(false, Verdict::Failed), (true, Verdict::Fenced)] {
+    for (is_fenced, expected) in [(false, PresenceChange::Failed), (true, PresenceChange::Fenced)] {
         let mut dc = Dc::new(None);
         dc.controller(10, false);
         if is_fenced {
             dc.nodes.fenced(at(10), N, None);
         }
         assert!(dc.nodes.is_restarting(N));
-        assert_eq!(verdict(&dc.leave_ring(11)), Some(expected));
+        assert_eq!(presence_change(&dc.leave_ring(11)), Some(expected));
         assert!(!dc.nodes.is_restarting(N));
     }
 }
@@ -191,10 +194,16 @@ fn a_restarting_node_that_leaves_the_ring_has_failed_unless_it_was_fenced() {
 #[test]
 fn a_departure_that_the_transition_ordered_is_not_a_failure() {
     let mut dc = Dc::new(Some(DownAction::Fencing));
-    assert_eq!(verdict(&dc.controller(10, false)), Some(Verdict::AwaitsFencing));
+    assert_eq!(presence_change(&dc.controller(10, false)), Some(PresenceChange::AwaitsFencing));
     let mut dc = Dc::new(Some(DownAction::Shutdown { id: 7, is_confirmed: false }));
-    assert_eq!(verdict(&dc.controller(10, false)), Some(Verdict::ShutDown { completes: None }));
-    assert_eq!(verdict(&dc.leave_ring(11)), Some(Verdict::ShutDown { completes: Some(7) }));
+    assert_eq!(
+        presence_change(&dc.controller(10, false)),
+        Some(PresenceChange::ShutDown { completes: None })
+    );
+    assert_eq!(
+        presence_change(&dc.leave_ring(11)),
+        Some(PresenceChange::ShutDown { completes: Some(7) })
+    );
 }
 
 /// Otherwise a result that does not count leaves it unfenced, and its resources blocked.

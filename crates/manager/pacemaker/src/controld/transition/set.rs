@@ -67,11 +67,11 @@ impl Transitions {
 
     /// The graphs that have not ended, oldest first.
     pub fn active(&self) -> impl Iterator<Item = &Graph> {
-        self.earlier.iter().chain([&self.latest]).filter(|it| !it.complete)
+        self.earlier.iter().chain([&self.latest]).filter(|graph| !graph.complete)
     }
 
     pub fn active_mut(&mut self) -> impl Iterator<Item = &mut Graph> {
-        self.earlier.iter_mut().chain([&mut self.latest]).filter(|it| !it.complete)
+        self.earlier.iter_mut().chain([&mut self.latest]).filter(|graph| !graph.complete)
     }
 
     pub fn have_ended(&self) -> bool {
@@ -101,7 +101,7 @@ impl Transitions {
 
     pub fn start(&mut self, graph: Graph) {
         self.earlier.push(std::mem::replace(&mut self.latest, graph));
-        self.earlier.retain(|it| !it.complete);
+        self.earlier.retain(|graph| !graph.complete);
     }
 
     /// [`Graph::fire`] for each graph. The oldest gets a free slot first.
@@ -109,7 +109,7 @@ impl Transitions {
         let (mut graphs, mut started) = (Vec::from_iter(self.active_mut()), Vec::new());
         for _ in 0..graphs.len() {
             let graph = graphs.remove(0);
-            let others = Vec::from_iter(graphs.iter().map(|it| &**it));
+            let others = Vec::from_iter(graphs.iter().map(|other| &**other));
             let actions = graph.fire(batch_limit, &job_limit, &others).into_iter();
             started.extend(actions.map(|action| ActionId { transition: graph.id, action }));
             graphs.push(graph);
@@ -137,14 +137,14 @@ impl Transitions {
 
     /// The running action that cancels a recurring operation.
     pub fn cancellation(&self, node_id: &str, op_key: &OpKey) -> Option<ActionId> {
-        self.active().find_map(|it| {
-            Some(ActionId { transition: it.id, action: it.cancellation(node_id, op_key)? })
+        self.active().find_map(|graph| {
+            Some(ActionId { transition: graph.id, action: graph.cancellation(node_id, op_key)? })
         })
     }
 
     /// When the last of the running actions becomes slow, if that is still to come.
     fn slow_from(&self, now: Time) -> Option<Time> {
-        self.running().map(|it| it.initiated_at + SLOW).max().filter(|at| now < *at)
+        self.running().map(|action| action.initiated_at + SLOW).max().filter(|at| now < *at)
     }
 
     /// When a pass is needed although no result has arrived.
@@ -175,7 +175,7 @@ impl Transitions {
             let own = Busy { resource, node: action.on_node(), stops: action.task.is_stopping() };
             let busy =
                 [own].into_iter().chain(ends.map(|node| Busy { resource, node, stops: false }));
-            all.extend(busy.filter(|it| seen.insert(*it)));
+            all.extend(busy.filter(|busy| seen.insert(*busy)));
         }
         all
     }
