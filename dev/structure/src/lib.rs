@@ -2,6 +2,7 @@
 #![cfg(test)]
 
 mod circles;
+mod controller;
 #[path = "../../../crates/quorate/build/embedded.rs"]
 mod embedded;
 mod history;
