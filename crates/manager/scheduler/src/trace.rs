@@ -193,7 +193,7 @@ pub struct PromotionStep {
 
 /// Whether an instance is promoted.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Verdict {
+pub enum PromotionOutcome {
     Promoted,
     /// Its score is negative.
     Negative,
@@ -211,7 +211,7 @@ pub struct Promotion {
     pub rsc: RscIx,
     /// Its final promotion score.
     pub score: i32,
-    pub verdict: Verdict,
+    pub verdict: PromotionOutcome,
     /// `promoted-max`
     pub max: i32,
 }

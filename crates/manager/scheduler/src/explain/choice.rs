@@ -4,7 +4,9 @@ use super::words::{list, score_term, unusable, why_stopped};
 use super::{NodeView, PromotionView, Term};
 use crate::ids::{NodeIx, RscIx};
 use crate::score::{self, INFINITY};
-use crate::trace::{Candidate, Decision, DecisionKind, PromotionSource, Source, TieBreak, Verdict};
+use crate::trace::{
+    Candidate, Decision, DecisionKind, PromotionOutcome, PromotionSource, Source, TieBreak,
+};
 use crate::{Cluster, Plan};
 
 /// If all nodes are rejected for the same reason, at most this many are listed by name.
@@ -138,15 +140,15 @@ pub(super) fn promotion_view(plan: &Plan, rsc: RscIx) -> Option<PromotionView> {
     let clone = plan.cluster.rscs[rsc].parent?;
     let clone_id = &plan.cluster.rscs[clone].id;
     let text = match outcome.verdict {
-        Verdict::Promoted if outcome.max == 1 => "it is the best candidate".into(),
-        Verdict::Promoted => format!("it is one of the {} best candidates", outcome.max),
-        Verdict::Negative => "its promotion score is negative".into(),
-        Verdict::Max => format!(
+        PromotionOutcome::Promoted if outcome.max == 1 => "it is the best candidate".into(),
+        PromotionOutcome::Promoted => format!("it is one of the {} best candidates", outcome.max),
+        PromotionOutcome::Negative => "its promotion score is negative".into(),
+        PromotionOutcome::Max => format!(
             "other instances of {clone_id} rank higher, and only {} may be promoted (promoted-max)",
             outcome.max
         ),
-        Verdict::Frozen => "there is no quorum (no-quorum-policy=freeze)".into(),
-        Verdict::NoPlace => "it runs nowhere, or it cannot be promoted on its node".into(),
+        PromotionOutcome::Frozen => "there is no quorum (no-quorum-policy=freeze)".into(),
+        PromotionOutcome::NoPlace => "it runs nowhere, or it cannot be promoted on its node".into(),
     };
     let steps = trace.promotion.iter().filter(|step| step.rsc == rsc);
     let terms = steps
@@ -188,7 +190,7 @@ pub(super) fn promotion_view(plan: &Plan, rsc: RscIx) -> Option<PromotionView> {
         .collect();
     Some(PromotionView {
         score: outcome.score,
-        promoted: outcome.verdict == Verdict::Promoted,
+        promoted: outcome.verdict == PromotionOutcome::Promoted,
         text,
         terms,
     })

@@ -2,8 +2,8 @@
 //! not allocate.
 
 use super::{
-    Candidate, Contribution, Decision, DecisionKind, Origin, Promotion, PromotionSource,
-    PromotionStep, Restart, Source, TieBreak, Trace, Unusable, Verdict,
+    Candidate, Contribution, Decision, DecisionKind, Origin, Promotion, PromotionOutcome,
+    PromotionSource, PromotionStep, Restart, Source, TieBreak, Trace, Unusable,
 };
 use crate::Scheduler;
 use crate::action::flag;
@@ -193,18 +193,18 @@ impl Scheduler {
         let score = self.assignments.promotion_priority(rsc);
         let max = self.cluster.rscs[clone].clone.promoted_max;
         let verdict = if done {
-            Verdict::Promoted
+            PromotionOutcome::Promoted
         } else if score < 0 {
-            Verdict::Negative
+            PromotionOutcome::Negative
         } else if promoted >= max {
-            Verdict::Max
+            PromotionOutcome::Max
         } else if !self.cluster.quorate
             && self.cluster.options.no_quorum == crate::options::NoQuorum::Freeze
             && self.cluster.role(rsc, true) < Role::Promoted
         {
-            Verdict::Frozen
+            PromotionOutcome::Frozen
         } else {
-            Verdict::NoPlace
+            PromotionOutcome::NoPlace
         };
         if let Some(trace) = self.trace.as_deref_mut() {
             trace.promoted.push(Promotion { rsc, score, verdict, max });
