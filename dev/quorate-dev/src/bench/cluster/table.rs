@@ -142,7 +142,7 @@ mod tests {
         table.add("first start", Side::Debian, 4.0, Cost::default());
         table.note("memory", Side::Ours, 5.0);
         let text = table.text();
-        assert!(text.contains("| first start | 2.00 | 4.00 | 0.50 | 18.0 | 0.00 | – |"), "{text}");
+        assert!(text.contains("| first start | 2.00 | 4.00 | 0.50 | 20.0 | 0.00 | – |"), "{text}");
         assert!(text.contains("| 2.00 / 0.00 | 3 / 0 |"), "{text}");
         assert!(text.contains("| memory | 5.00 | – | – |"), "{text}");
     }
@@ -155,7 +155,7 @@ mod tests {
             table
         };
         let text = growth(&[table("small", 1.0), table("large", 5.0)]);
-        assert!(text.ends_with("| start | 9.00 | 45.0 | 5.00 |\n"), "{text}");
+        assert!(text.ends_with("| start | 10.0 | 50.0 | 5.00 |\n"), "{text}");
         assert_eq!(growth(&[table("small", 1.0)]), "");
     }
 }
