@@ -22,7 +22,7 @@ pub struct Obstacle<N = u32> {
     pub cause: Cause,
 }
 
-/// Most are a [`Sign`].
+/// Why the node stays out. The first five are what its packets show; [`Sign`] explains them.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Cause {

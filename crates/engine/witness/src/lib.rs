@@ -2,8 +2,8 @@
 //!
 //! A witness runs outside the cluster. On each node a [`client`] reports the membership to it, and
 //! passes its vote to the engine. The [`server`] gives the vote to one partition, which `choice`
-//! selects among those that the stored [`lease`] admits. [`voter`] connects the client to the engine, and
-//! decides when the node gives the vote up. All are state machines without I/O.
+//! selects among those that the stored [`lease`] admits. [`voter`] connects the client to the
+//! engine, and decides when the node gives the vote up. All are state machines without I/O.
 //!
 //! Source: `spec/witness.md`.
 

@@ -1,9 +1,9 @@
 //! The node service, `quorate-member`: the one way to ask or change all nodes.
 //!
 //! A command asks a [`Question`] through [`Cluster`], or submits a [`job`] with [`run_until`] and
-//! then only watches. [`service`] is the state machine on each node, and [`daemon`] performs its I/O,
-//! with a [`Host`] for what needs systemd, sbd or Pacemaker. `earlier`
-//! has the protocol of releases up to 0.3.0.
+//! then only watches. [`service`] is the state machine on each node, and [`daemon`] performs its
+//! I/O, with a [`Host`] for what needs systemd, sbd or Pacemaker. `earlier` has the protocol of
+//! releases up to 0.3.0.
 
 mod cluster;
 pub mod daemon;

@@ -68,12 +68,14 @@ impl fmt::Debug for Secret {
     }
 }
 
+/// What the administrator carries from one host to the other.
 #[derive(Clone, Copy, Debug)]
 pub struct JoinCode {
     pub fingerprint: Fingerprint,
     pub secret: Secret,
 }
 
+/// Why a text is not a valid join code.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum CodeError {
     #[error(

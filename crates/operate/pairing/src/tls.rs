@@ -117,6 +117,7 @@ pub fn name() -> ServerName<'static> {
         .unwrap_or(ServerName::IpAddress(std::net::IpAddr::from([127, 0, 0, 1]).into()))
 }
 
+/// Accepts only the server whose certificate has this fingerprint.
 #[derive(Debug)]
 struct Pinned {
     fingerprint: Fingerprint,
@@ -163,6 +164,7 @@ impl ServerCertVerifier for Pinned {
     }
 }
 
+/// Accepts every client that owns the key of its certificate.
 #[derive(Debug)]
 struct AnyCertificate(Arc<CryptoProvider>);
 

@@ -29,7 +29,7 @@ pub struct Announced {
     fenced: BTreeSet<String>,
 }
 
-/// Sentences or steps, for people.
+/// How the cluster has differed from a plan, as lines for the administrator.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Comparison {
     /// The plan's own actions that have failed, and the fencing that followed. The command fails.

@@ -12,10 +12,10 @@
 //! | [`failover_test`] | moves a service through all nodes |
 //! | [`turns`] | takes one node out of the cluster for planned work |
 //!
-//! A decision is a pure function of the record and a [`ClusterSnapshot`]. A [`Watch`] keeps that up to date,
-//! and performs the steps. The command that created a job performs them at once. The worker on each
-//! node performs those that stay undone ([`takeover`]). A step's change applies only to the CIB
-//! version that it was decided on, so it happens only once.
+//! A decision is a pure function of the record and a [`ClusterSnapshot`]. A [`Watch`] keeps that up
+//! to date, and performs the steps. The command that created a job performs them at once. The
+//! worker on each node performs those that stay undone ([`takeover`]). A step's change applies only
+//! to the CIB version that it was decided on, so it happens only once.
 
 pub mod ages;
 mod cancellation;

@@ -1,7 +1,8 @@
 //! The one way to change a cluster with a preview: an [`Op`] says what is wanted, [`propose`] applies
 //! it to a copy of the CIB and predicts the cluster's reaction, and [`commit::write`] and
 //! [`effects::perform`] carry it out. [`refusal`] decides whether a command may go ahead, and
-//! [`comparison`] whether the cluster has done what the plan said.
+//! [`comparison`] whether the cluster has done what the plan said. [`jobs`] has the work that a
+//! commit can leave in the CIB, such as a trial.
 //!
 //! `crm` carries out the same operations without a preview, with the same functions. The cluster is "at
 //! rest" once it has no action left to execute. The "complete" CIB, `real`, is the one that no ACLs

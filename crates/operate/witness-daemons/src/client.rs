@@ -39,6 +39,7 @@ const IDLE_INTERVAL: Duration = Duration::from_millis(500);
 type DesiredState = witness::voter::DesiredState<Credentials>;
 type VoteSettings = witness::voter::VoteSettings<Credentials>;
 
+/// A message from the node service to the client's thread.
 enum Update {
     Settings(DesiredState),
     Force(Vec<u32>),

@@ -76,6 +76,7 @@ pub struct Cluster {
     pub hindrance: Option<String>,
 }
 
+/// A node that is connected to the witness.
 #[derive(Serialize, Deserialize)]
 pub struct ClientStatus {
     pub node: u32,

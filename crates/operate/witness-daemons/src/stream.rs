@@ -12,6 +12,7 @@ use pairing::code::Fingerprint;
 /// A peer that leaves this many bytes unread is dropped.
 const UNSENT_MAX: usize = 8 * MESSAGE_MAX;
 
+/// A TCP connection, with the bytes that are not yet parsed or sent.
 pub struct Stream {
     socket: TcpStream,
     tls: Option<rustls::Connection>,

@@ -109,12 +109,14 @@ fn run(kind: NodeKind) -> io::Result<std::convert::Infallible> {
     }
 }
 
+/// The state of the connections to the CIB manager and the attribute manager.
 enum Connection {
     Open(Box<Changes>),
     /// A daemon does not run, or a remote node has no connection to the cluster.
     RetryAt(Time),
 }
 
+/// What the event loop owns.
 struct Worker {
     kind: NodeKind,
     event_loop: Loop,

@@ -35,6 +35,7 @@ pub(crate) struct CibChange {
 /// The result of a `systemctl` command. The error is a clause.
 type TaskResult = Result<(), String>;
 
+/// Performs the I/O for a [`Decider`].
 pub(crate) struct JobRunner {
     decider: Decider,
     /// Each task has a thread, because `systemctl` must not delay a revert.

@@ -29,6 +29,7 @@ pub(crate) struct Rounds {
     running: Option<Running>,
 }
 
+/// The process of a round.
 struct Running {
     process: Child,
     /// Wakes the event loop when the process ends.
@@ -60,7 +61,8 @@ impl Rounds {
         self.schedule.handle_disconnect();
     }
 
-    /// When to call [`reap`](Self::reap) or, if a round `may_begin`, [`begin_if_due`](Self::begin_if_due).
+    /// When to call [`reap`](Self::reap) or, if a round `may_begin`,
+    /// [`begin_if_due`](Self::begin_if_due).
     pub fn next_deadline(&self, may_begin: bool) -> Option<Time> {
         match &self.running {
             Some(round) => Some(round.deadline),

@@ -14,6 +14,7 @@ use super::{DesiredState, VoteSettings};
 /// How long a report to the witness waits for a fresh revision.
 const RENEWAL_TIMEOUT: Duration = Duration::from_millis(500);
 
+/// An event from the engine, the connection to the witness, the CIB or a test.
 #[derive(Debug)]
 pub enum Input {
     Engine(Event),
@@ -33,6 +34,7 @@ pub enum Input {
     MixedVotes(bool),
 }
 
+/// A test whose result the witness uses to choose between two halves of a cluster.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Test {
     /// All must succeed within the time.
@@ -41,6 +43,7 @@ pub enum Test {
     Services(Vec<String>),
 }
 
+/// The I/O that the session needs.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Output {
     /// Connect to the witness within this time.
@@ -65,6 +68,7 @@ pub enum Output {
     Unregister,
 }
 
+/// The test for one ring, until its result is passed to the client.
 struct Testing {
     ring: Ring,
     /// Without a result, the test has failed at this time.
@@ -74,6 +78,7 @@ struct Testing {
     renewing: Option<Time>,
 }
 
+/// Connects the protocol's [`Client`] to the engine and the tests, for one witness.
 pub struct Session<K> {
     wanted: VoteSettings<K>,
     client: Client,

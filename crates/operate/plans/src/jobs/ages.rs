@@ -17,6 +17,7 @@ use status::jobs::turn::Turn;
 use status::model::{Model, Time};
 use xml::Element;
 
+/// One stage of a job, and when this node first found it in the CIB.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 struct Sighting {
     /// A digest of the stage. Two clocks can give successive stages the same time.
@@ -85,8 +86,8 @@ impl Ages {
         Some(Duration::from_millis(self.now_ms.saturating_sub(last)))
     }
 
-    /// What this node's worker has seen. Without it, a command would take
-    /// a stage that is stuck for one that has just begun.
+    /// What this node's worker has seen. Without it, a command would take a stage that is stuck for
+    /// one that has just begun.
     pub(crate) fn load() -> Ages {
         let stored = fs::read(path()).ok().and_then(|it| serde_json::from_slice(&it).ok());
         Ages { sightings: stored.unwrap_or_default(), now_ms: 0 }

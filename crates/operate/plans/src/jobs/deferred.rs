@@ -10,6 +10,7 @@ use crate::ClusterSnapshot;
 use crate::jobs::stops::{Progress, Stops};
 use crate::objects::differing;
 
+/// The part of a record that holds a change, and the stops that precede it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Deferred {
     pub stops: Stops,
@@ -19,6 +20,7 @@ pub(crate) struct Deferred {
     is_forced: bool,
 }
 
+/// What a deferred change needs next.
 pub(crate) enum Next {
     /// The text says what the job waits for, such as "db to stop on n1".
     Wait(String),

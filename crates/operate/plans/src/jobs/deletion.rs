@@ -15,6 +15,7 @@ use crate::jobs::deferred::{Deferred, Next};
 use crate::jobs::stops::Stops;
 use crate::jobs::{OVERDUE_S, Step, Watch, after};
 
+/// The record of the job.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Deletion(Deferred);
 

@@ -33,6 +33,7 @@ const SETTLE_S: u32 = 2;
 /// An agent may need a few monitors before it allows a promotion.
 const LOST_S: u32 = 40;
 
+/// How far the test is. A text is the name of a node.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Stage {
     /// The service runs, and the command decides what follows.
@@ -57,6 +58,7 @@ struct Involved {
     failures: Vec<(String, Option<Time>)>,
 }
 
+/// The record of the job.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct FailoverTest {
     pub resource: String,

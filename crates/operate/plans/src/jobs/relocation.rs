@@ -17,6 +17,7 @@ const CONSTRAINTS: [&str; 2] = ["configuration", "constraints"];
 /// The constraints are removed after this time, even if the cluster is not idle.
 const TIMEOUT_S: u32 = 3600;
 
+/// The record of the job.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Relocation {
     /// The constraints of all moves in progress, as XML. One that was edited since stays.

@@ -180,6 +180,7 @@ pub(crate) struct Stops {
     pub deadline: Time,
 }
 
+/// How far the stops are.
 #[derive(Debug, PartialEq)]
 pub(crate) enum Progress {
     /// The text says what the job waits for, such as "db to stop on n1".

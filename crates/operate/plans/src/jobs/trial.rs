@@ -38,6 +38,7 @@ const STAGES: u32 = 3;
 
 pub const REPLACED: &str = "A later change of the same objects has replaced this one on trial.";
 
+/// How long a trial lasts.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Limits {
     /// The change is kept once the cluster has been idle for this time.

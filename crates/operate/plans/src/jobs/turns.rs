@@ -1,5 +1,8 @@
-//! Decides on the [turn](status::jobs::turn) for planned work: [`ask`] and [`take_for_job`] begin it, and
-//! [`next`] returns each later step. Only [`DecidingHost::read`] and [`this_process`] perform I/O.
+//! Decides on the [turn](status::jobs::turn) for planned work: [`ask`] and [`take_for_job`] begin
+//! it, and [`next`] returns each later step. Only [`DecidingHost::read`] and [`this_process`]
+//! perform I/O.
+//!
+//! The record, [`Turn`](status::jobs::turn::Turn), is in the crate `status`, whose problems report it.
 
 mod deciding_host;
 mod ending;

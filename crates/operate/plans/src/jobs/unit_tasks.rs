@@ -20,6 +20,7 @@ use crate::jobs::{OVERDUE_S, Step, Watch, after};
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(100);
 const TIMEOUT_S: u32 = 300;
 
+/// What a task does to its unit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Action {
@@ -67,7 +68,7 @@ impl Task {
         }
     }
 
-    /// A sentence, unless the task has succeeded.
+    /// Says in a sentence that the task has failed or has no result. `None` if it has succeeded.
     pub fn failure(&self) -> Option<String> {
         let (command, node) = (format!("systemctl {} {}", self.verb(), self.unit), &self.node);
         let unit = &self.unit;

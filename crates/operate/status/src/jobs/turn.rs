@@ -55,6 +55,7 @@ pub enum Absence {
     Removal,
 }
 
+/// The command or job that has taken the turn.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub enum Holder {
     /// Release 0.3.0 has written the turn last. Its commands perform their own steps.

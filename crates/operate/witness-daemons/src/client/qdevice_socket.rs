@@ -41,6 +41,7 @@ pub fn lock() -> Result<Option<File>, Taken> {
     }
 }
 
+/// Holds the lock, and listens at the socket.
 pub(super) struct Control {
     listener: Option<UnixListener>,
     _lock: Option<File>,

@@ -18,6 +18,7 @@ use super::TOOL;
 const LAST_QUORUM: &str = "last-quorum";
 const INTERVAL: Duration = Duration::from_millis(500);
 
+/// The connection to the thread that reads the revision.
 pub(super) struct Watcher {
     requests: Sender<Instant>,
     /// Each has the request that it answers, if any.

@@ -50,6 +50,8 @@ struct StartedTask {
     job_deadline: Option<status::model::Time>,
 }
 
+/// The state that the work on jobs keeps between two snapshots. The daemon and the simulator both
+/// drive it.
 #[derive(Debug)]
 pub struct Decider {
     responsibility: Responsibility,

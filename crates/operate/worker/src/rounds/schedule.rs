@@ -20,12 +20,14 @@ const RECHECK_MIN: Duration = Duration::from_secs(2);
 /// The time limit of one round.
 pub(super) const ROUND_MAX: Duration = Duration::from_secs(600);
 
+/// The part of the CIB that has changed. The later variant gets a round sooner.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Change {
     Status,
     Configuration,
 }
 
+/// The timing of the rounds for one part of the checks. No I/O.
 #[derive(Debug)]
 pub(super) struct Schedule {
     /// For how long the CIB must not have changed before a round begins.

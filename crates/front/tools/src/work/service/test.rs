@@ -1,4 +1,5 @@
-//! `quorate service test`: plans the steps, and leads the [job](plans::jobs::failover_test) through them.
+//! `quorate service test`: plans the steps, and leads the [job](plans::jobs::failover_test) through
+//! them.
 
 use std::fs::File;
 use std::io::Write as _;

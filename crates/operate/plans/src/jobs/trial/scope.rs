@@ -29,6 +29,7 @@ pub(super) fn failed(cib: &Element) -> impl Iterator<Item = (Run, &Element)> {
     runs(cib).filter(|it| Entry(it.1).is_last_failure())
 }
 
+/// Which resources and which actions the trial attributes to its change.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub(super) struct Scope {

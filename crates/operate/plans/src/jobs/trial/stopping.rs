@@ -1,5 +1,5 @@
-//! The stages in which a trial waits for [stops](crate::jobs::stops): before its change, before the first
-//! start of a service's units, and before its revert.
+//! The stages in which a trial waits for [stops](crate::jobs::stops): before its change, before the
+//! first start of a service's units, and before its revert.
 
 use admin::review::Force;
 use admin::stop_marks;
@@ -15,6 +15,7 @@ use crate::jobs::deferred::{Deferred, Next};
 use crate::jobs::stops::{self, Progress, Stops};
 use crate::{ClusterSnapshot, NotRunning};
 
+/// What a trial stores while resources stop before its change.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) struct Preparation {
     pub change: Deferred,

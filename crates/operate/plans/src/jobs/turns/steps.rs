@@ -51,6 +51,7 @@ pub fn missing<'a>(
     })
 }
 
+/// All that the decision on one step depends on.
 struct State<'a> {
     turn: &'a Turn,
     snapshot: &'a ClusterSnapshot,

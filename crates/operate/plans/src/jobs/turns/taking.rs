@@ -14,6 +14,7 @@ use crate::jobs::snapshot::Count;
 
 pub const DEFAULT_TIMEOUT_S: u32 = 1800;
 
+/// A command's request for the turn of a node.
 #[derive(Clone, Debug)]
 pub struct Request {
     pub node: String,
@@ -24,9 +25,10 @@ pub struct Request {
     pub is_forced: bool,
 }
 
+/// Whether a request gets the turn now.
 #[derive(Debug, PartialEq)]
 pub enum Answer {
-    /// The text says what the job waits for, such as "db to stop on n1".
+    /// The text says what the request waits for.
     Wait(String),
     /// The CIB in which the request has the turn.
     Take(Element),
