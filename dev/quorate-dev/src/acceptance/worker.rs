@@ -22,6 +22,9 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     sleeps_until_a_request(runner);
     killed_workers(runner);
     alert_program(runner);
+    let line =
+        format!("kill -STOP {WORKER} && pacemakerd --shutdown && ! pgrep -x quorate-worke[r]");
+    runner.step("a shutdown ends even a worker that hangs", 2, &line).check();
     runner.step("pacemakerd is killed", 3, "pkill -KILL -x pacemakerd").check();
     let line = "! pgrep -r D,R,S -x quorate-worke[r]";
     runner.step("  its worker ends", 3, line).eventually().check();

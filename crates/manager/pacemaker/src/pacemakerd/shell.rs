@@ -93,18 +93,20 @@ pub fn main(args: &[String]) -> i32 {
     }
     daemon::restrict_files();
     let logger = crate::logging::open("pacemakerd", &options, &|name| env.get(name).cloned());
-    loop {
+    let exit = loop {
         match run(env.clone(), logger.clone()) {
             // The node may be returning because a service needs it.
             Ok(None) => env::set_option(&mut env, "node_start_state", "default"),
-            Ok(Some(exit)) => return exit.code(),
+            Ok(Some(exit)) => break exit,
             Err((exit, text)) => {
                 base::crit!("{text}");
                 eprintln!("pacemakerd: {text}");
-                return exit.code();
+                break exit;
             }
         }
-    }
+    };
+    crate::worker::stop();
+    exit.code()
 }
 
 /// `--features`: prints the version and the supported features.

@@ -85,7 +85,9 @@ pub fn main(args: &[String]) -> i32 {
     if let Err(exit) = daemon::start("pacemaker-remoted", &rest) {
         return exit;
     }
-    match run(Options::read(port, |name| std::env::var(name).ok())) {
+    let result = run(Options::read(port, |name| std::env::var(name).ok()));
+    crate::worker::stop();
+    match result {
         Ok(()) => CrmExit::Ok.code(),
         Err(error) => {
             base::crit!("{}", daemon::fatal_error(&error));
