@@ -193,7 +193,12 @@ pub static PACKAGES: &[Package] = &[
             "/usr/share/man/man8/pacemaker-remoted.8.gz",
             "/usr/share/man/man8/pacemaker_remoted.8.gz",
         ],
-        depends: &["pacemaker-common", "pacemaker-resource-agents", "libgnutls30t64 | libgnutls30"],
+        depends: &[
+            "dbus",
+            "pacemaker-common",
+            "pacemaker-resource-agents",
+            "libgnutls30t64 | libgnutls30",
+        ],
         recommends: &["pacemaker-cli-utils"],
         conflicts: &["pacemaker"],
         service: Some(Service { name: "pacemaker_remote", starts_on_install: true }),
