@@ -83,7 +83,7 @@ pub(crate) fn plan(
     // The answers describe the nodes' files, which are not for a user who may only read.
     require_permission(host, (&snapshot.cib, &draft))?;
     let answers = survey::ask(&host.location(), name, &parts)?;
-    let mut found = survey::judge(snapshot, (name, &ids), &answers, force)?;
+    let mut found = survey::judge(snapshot, (name, &ids), &parts.units, &answers, force)?;
     let adoption = adoption.get_or_insert_default();
     let added = ids.iter().filter(|id| snapshot.model.resource(id).is_none());
     adoption.added.extend(added.map(|id| (*id).to_owned()));

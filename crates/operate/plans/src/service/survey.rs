@@ -96,13 +96,15 @@ pub(super) struct Found {
     pub best: Option<String>,
 }
 
-/// `ids` are the members of the service.
+/// `ids` are the members of the service, and `units` are its units.
 ///
 /// # Errors
-/// A node refuses the service. Without `force`, also if one is not ready or has not answered.
+/// A node refuses the service. Without `force`, also if one is not ready, has not answered, or could
+/// not ask systemd about a new unit.
 pub(super) fn judge(
     snapshot: &ClusterSnapshot,
     (name, ids): (&str, &[&str]),
+    units: &[String],
     answers: &BTreeMap<String, Survey>,
     force: Force,
 ) -> Result<Found> {
@@ -119,8 +121,20 @@ pub(super) fn judge(
         return Err(configure::refused("", refusals));
     }
     let mut found = Found { nodes: readiness(snapshot, ids, answers), ..Found::default() };
-    let is_obstacle =
-        |it: &&NodeReadiness| it.state == ReadyState::NotReady || !answers.contains_key(&it.node);
+    let old = Parts::of(&snapshot.cib, name).unwrap_or_default().units;
+    // Otherwise a new unit may start at boot on that node, and the cluster would not disable it.
+    let knows_units = |answer: &Survey| {
+        units.iter().all(|unit| old.contains(unit) || answer.units.contains_key(unit))
+    };
+    for node in found.nodes.iter_mut().filter(|it| it.state == ReadyState::Ready) {
+        if answers.get(&node.node).is_some_and(|it| !knows_units(it)) {
+            node.state = ReadyState::Unknown;
+            node.reason = Some("systemd has not described the new units".into());
+        }
+    }
+    let is_obstacle = |it: &&NodeReadiness| {
+        it.state == ReadyState::NotReady || !answers.get(&it.node).is_some_and(knows_units)
+    };
     found.warnings.extend(found.nodes.iter().filter(is_obstacle).map(|it| it.sentence(name)));
     if force == Force::No && !found.warnings.is_empty() {
         let mut error = configure::refused("", found.warnings);
