@@ -52,7 +52,7 @@ web_survives_faults() {
     active=$(server)
     check 'it survives a kill' recovers_from KILL "$active"
     check 'it survives a hang' recovers_from STOP "$active"
-    check '  both times on its node' is_served_by "$active"
+    must '  both times on its node' is_served_by "$active"
     on m1 crm resource cleanup web >/dev/null
     break_nginx "$active"
     check 'it survives a broken configuration there' recovers_from KILL "$active"
