@@ -76,6 +76,7 @@ fn answer(round: &Round, question: &Question) -> Option<Survey> {
     if let Some(mount) = mount.filter(|_| was != mount) {
         let (refusals, errors) = NewMount::new(mount, was).conflicts(has_systemd.then_some(&units));
         survey.refusals.extend(refusals);
+        survey.second_copies.extend(errors.iter().cloned());
         // With roles, the draft lacks the mount.
         let member = members.clone().find(|it| it.kind() == "Filesystem").or(members.next());
         match member {
@@ -83,12 +84,18 @@ fn answer(round: &Round, question: &Question) -> Option<Survey> {
             None => survey.refusals.extend(errors),
         }
     }
-    let new = Vec::from_iter(survey.units.keys().filter(|it| !old.units.contains(it)).cloned());
+    // If systemd gives no answer, the unit may be installed.
+    let may_exist = |it: &&String| {
+        survey.units.contains_key(*it) || has_systemd && units.get(&unit_name(it)).is_err()
+    };
+    let new = parts.units.iter().filter(|it| !old.units.contains(it));
+    let new = Vec::from_iter(new.filter(may_exist).cloned());
     let new_names = Vec::from_iter(new.iter().map(|it| unit_name(it)));
     for (key, name) in new.iter().zip(&new_names) {
         survey.refusals.extend(used_under_another_name(&units, name, &all));
         let (is_enabled, notes) = boot::takeover(&units, name, &new_names);
         survey.units.entry(key.clone()).and_modify(|it| it.is_enabled = is_enabled);
+        survey.second_copies.extend(notes.iter().filter(|it| it.verdict == Fails).cloned());
         let replaced = boot::risks(&units, name);
         let Some(member) = all.iter().find(|it| is_member(it) && unit_name(it.kind()) == *name)
         else {
@@ -100,7 +107,8 @@ fn answer(round: &Round, question: &Question) -> Option<Survey> {
         found.extend(notes);
         found.sort_by_key(|it| (it.is_guess, it.verdict));
     }
-    round.mask(survey.refusals.iter_mut().chain(survey.found.resources.values_mut().flatten()));
+    let notes = survey.refusals.iter_mut().chain(&mut survey.second_copies);
+    round.mask(notes.chain(survey.found.resources.values_mut().flatten()));
     Some(survey)
 }
 

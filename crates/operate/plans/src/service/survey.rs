@@ -99,8 +99,8 @@ pub(super) struct Found {
 /// `ids` are the members of the service, and `units` are its units.
 ///
 /// # Errors
-/// A node refuses the service. Without `force`, also if one is not ready, has not answered, or could
-/// not ask systemd about a new unit.
+/// A node refuses the service. Without `force`, also if one is not ready, has not answered, could
+/// not ask systemd about a new unit, or may start a second copy although it is banned.
 pub(super) fn judge(
     snapshot: &ClusterSnapshot,
     (name, ids): (&str, &[&str]),
@@ -136,6 +136,11 @@ pub(super) fn judge(
         it.state == ReadyState::NotReady || !answers.get(&it.node).is_some_and(knows_units)
     };
     found.warnings.extend(found.nodes.iter().filter(is_obstacle).map(|it| it.sentence(name)));
+    // A ban restrains only the cluster, not what a node starts or mounts at boot.
+    let banned = answers.iter().filter(|(node, _)| found.nodes.iter().all(|it| it.node != **node));
+    let second_copies =
+        banned.flat_map(|(node, it)| it.second_copies.iter().map(move |it| (node, &*it.text)));
+    found.warnings.extend(by_text(second_copies));
     if force == Force::No && !found.warnings.is_empty() {
         let mut error = configure::refused("", found.warnings);
         error.more.needs_force = true;

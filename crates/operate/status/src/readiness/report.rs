@@ -101,6 +101,10 @@ pub struct Survey {
     pub found: Host,
     /// Why no node may run it.
     pub refusals: Vec<Note>,
+    /// Why this node may start a unit or mount the file system outside the cluster. `found` has the
+    /// same notes, but does not count if the node is banned from the service.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub second_copies: Vec<Note>,
     pub units: BTreeMap<String, Unit>,
 }
 
