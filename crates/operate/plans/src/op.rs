@@ -162,9 +162,15 @@ pub enum Op {
         check: Option<String>,
         /// A command that succeeds on each node that could run the service.
         ready_command: Option<String>,
-        /// Files and folders that must be equal on all nodes.
+        /// Files and folders that must be equal on all nodes. `!` before a path excludes it.
         #[serde(default)]
         files: Vec<String>,
+        /// How long the service may need until it runs and its check passes, such as `90s`.
+        start_timeout: Option<String>,
+        /// How long each unit may need to stop.
+        stop_timeout: Option<String>,
+        /// The HTTP statuses with which the check passes, such as `200-299,401`.
+        accept_status: Option<String>,
     },
     /// Reverts the change with this number of `quorate changes`, such as 43, `"1.7"` or `"43+1"`.
     Undo {

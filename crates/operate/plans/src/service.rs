@@ -3,6 +3,7 @@
 //! A plan [asks](survey) the nodes, and [defines](define) the group. Its commit stores a
 //! [trial](crate::jobs::trial), and the [tasks](crate::jobs::unit_tasks) that follow it on each node.
 
+pub mod files;
 mod group;
 mod parts;
 pub mod survey;

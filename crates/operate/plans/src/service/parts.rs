@@ -36,6 +36,12 @@ pub struct Parts {
     pub check: Option<String>,
     pub ready_command: Option<String>,
     pub files: Vec<String>,
+    #[serde(default)]
+    pub start_timeout: Option<String>,
+    #[serde(default)]
+    pub stop_timeout: Option<String>,
+    #[serde(default)]
+    pub accept_status: Option<String>,
 }
 
 /// The kinds of members, in the order of their start.
@@ -167,12 +173,34 @@ impl Parts {
             check: all(Kind::Check).next(),
             ready_command: setting("command").map(Into::into),
             files: setting("files").map(files_in).unwrap_or_default(),
+            ..Parts::default()
         }
     }
 
     pub fn operation(self, name: &str) -> Op {
-        let Parts { units, addresses, mount, check, ready_command, files } = self;
-        Op::Service { name: name.into(), units, addresses, mount, check, ready_command, files }
+        let Parts {
+            units,
+            addresses,
+            mount,
+            check,
+            ready_command,
+            files,
+            start_timeout,
+            stop_timeout,
+            accept_status,
+        } = self;
+        Op::Service {
+            name: name.into(),
+            units,
+            addresses,
+            mount,
+            check,
+            ready_command,
+            files,
+            start_timeout,
+            stop_timeout,
+            accept_status,
+        }
     }
 
     /// Each option of `quorate service add`, with its values.
@@ -190,9 +218,28 @@ impl Parts {
     /// Empty for another operation.
     pub(crate) fn of_operation(op: &Op) -> Parts {
         match op.clone() {
-            Op::Service { units, addresses, mount, check, ready_command, files, .. } => {
-                Parts { units, addresses, mount, check, ready_command, files }
-            }
+            Op::Service {
+                units,
+                addresses,
+                mount,
+                check,
+                ready_command,
+                files,
+                start_timeout,
+                stop_timeout,
+                accept_status,
+                ..
+            } => Parts {
+                units,
+                addresses,
+                mount,
+                check,
+                ready_command,
+                files,
+                start_timeout,
+                stop_timeout,
+                accept_status,
+            },
             _ => Parts::default(),
         }
     }
@@ -215,6 +262,7 @@ impl Parts {
             check: each("check", self.check, check)?.pop(),
             ready_command: each("ready_command", self.ready_command, |it| Ok(it.into()))?.pop(),
             files: each("files", self.files, file)?,
+            ..self
         };
         if parts.units.is_empty() && parts.addresses.is_empty() && parts.mount.is_none() {
             let detail = "A service needs a unit, an address or a file system.";
@@ -288,7 +336,8 @@ fn mount(text: &str) -> Parsed {
 }
 
 fn file(text: &str) -> Parsed {
-    match text.starts_with('/') && !text.contains([',', '"', '\'', '\\']) {
+    let path = text.strip_prefix(super::files::EXCLUDED).unwrap_or(text);
+    match path.starts_with('/') && !text.contains([',', '"', '\'', '\\']) {
         true => Ok(text.into()),
         false => Err(format!("`{text}` is not one absolute path without commas and quotes.")),
     }

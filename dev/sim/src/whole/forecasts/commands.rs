@@ -25,6 +25,7 @@ const WITHOUT_PLAN: &str = "demo, install, uninstall, cluster create, cluster co
     changes, export, web, token list, lock, kv, events";
 
 #[derive(Clone, Debug)]
+#[expect(clippy::large_enum_variant, reason = "a run holds one command at a time")]
 pub(super) enum Command {
     /// An operation of the page and the API, which the terminal's commands also use.
     Plan(Op),

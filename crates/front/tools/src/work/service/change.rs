@@ -95,6 +95,7 @@ fn parts(parsed: &Parsed, old: Parts) -> Parts {
         check: one("check", old.check),
         ready_command: one("ready-command", old.ready_command),
         files: all("files", old.files),
+        ..old
     }
 }
 

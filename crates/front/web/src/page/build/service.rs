@@ -106,6 +106,9 @@ pub fn operations(input: &Input<'_>) -> Result<Vec<Op>> {
         check: one("check"),
         ready_command: one("ready_command"),
         files: several("files", &[',']),
+        start_timeout: one("start_timeout"),
+        stop_timeout: one("stop_timeout"),
+        accept_status: one("accept_status"),
     };
     Ok(vec![parts.operation(name)])
 }
