@@ -43,6 +43,7 @@ pub enum Kind {
     Deletion,
     Units,
     Test,
+    Push,
 }
 
 /// What a user's roles must allow, to write the record of a job.
@@ -55,8 +56,8 @@ pub enum Needs {
 }
 
 impl Kind {
-    const ALL: [Kind; 6] =
-        [Kind::Turn, Kind::Move, Kind::Trial, Kind::Deletion, Kind::Units, Kind::Test];
+    const ALL: [Kind; 7] =
+        [Kind::Turn, Kind::Move, Kind::Trial, Kind::Deletion, Kind::Units, Kind::Test, Kind::Push];
 
     pub const fn name(self) -> &'static str {
         match self {
@@ -66,6 +67,7 @@ impl Kind {
             Kind::Deletion => "deletion",
             Kind::Units => "units",
             Kind::Test => "test",
+            Kind::Push => "push",
         }
     }
 
@@ -74,7 +76,7 @@ impl Kind {
             Kind::Turn => Needs::Sections(&["nodes"]),
             Kind::Move => Needs::Sections(&["constraints"]),
             Kind::Trial | Kind::Deletion => Needs::ChangedSections,
-            Kind::Units => Needs::Sections(&["resources"]),
+            Kind::Units | Kind::Push => Needs::Sections(&["resources"]),
             Kind::Test => Needs::Sections(&["constraints", "resources"]),
         }
     }

@@ -10,6 +10,7 @@
 //! | [`relocation`] | removes the constraint of a move |
 //! | [`unit_tasks`] | runs `systemctl` on the nodes |
 //! | [`failover_test`] | moves a service through all nodes |
+//! | [`push`] | replaces the files of a service on all nodes |
 //! | [`turns`] | takes one node out of the cluster for planned work |
 //!
 //! A decision is a pure function of the record and a [`ClusterSnapshot`]. A [`Watch`] keeps that up
@@ -22,6 +23,7 @@ mod cancellation;
 mod deferred;
 pub mod deletion;
 pub mod failover_test;
+pub mod push;
 pub mod relocation;
 mod snapshot;
 pub mod stops;

@@ -5,6 +5,7 @@ use status::jobs::turn::Turn;
 
 use super::deletion::Deletion;
 use super::failover_test::FailoverTest;
+use super::push::Push;
 use super::relocation::Relocation;
 use super::trial::Trial;
 use super::unit_tasks::UnitTasks;
@@ -36,6 +37,16 @@ impl Cancellation {
         }
         if let (Deletion::NAME, Ok(Some(job))) = (name, Deletion::of(&snapshot.cib)) {
             return done(job.cancel(snapshot), NOT_MADE);
+        }
+        if let (Push::NAME, Ok(Some(job))) = (name, Push::of(&snapshot.cib)) {
+            return match job.cancel(snapshot) {
+                Some(step) => done(step, "The nodes restore their old files."),
+                None if is_forced => done(
+                    Step::edit(snapshot, Push::remove),
+                    "The job is removed. The nodes that it waited for restore their old files.",
+                ),
+                None => removal("the push is already ending"),
+            };
         }
         match (
             name,

@@ -5,6 +5,7 @@ use status::jobs::turn::Turn;
 
 use super::deletion::Deletion;
 use super::failover_test::FailoverTest;
+use super::push::Push;
 use super::relocation::Relocation;
 use super::trial::Trial;
 use super::turns::{self, DecidingHost};
@@ -21,6 +22,7 @@ pub fn due(snapshot: &ClusterSnapshot, here: &DecidingHost) -> Option<Step> {
         Relocation::of(&snapshot.cib).ok().flatten().map(|job| job.next(snapshot)),
         FailoverTest::of(&snapshot.cib).ok().flatten().map(|job| job.next(snapshot)),
         UnitTasks::of(&snapshot.cib).ok().flatten().map(|job| job.next(snapshot)),
+        Push::of(&snapshot.cib).ok().flatten().map(|job| job.next(snapshot)),
         Turn::of(&snapshot.cib).ok().flatten().map(|job| turns::next(&job, snapshot, here)),
     ];
     steps.into_iter().flatten().find(|step| matches!(step, Step::Change(..)))

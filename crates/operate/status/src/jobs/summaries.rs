@@ -48,6 +48,7 @@ pub fn summaries(cib: &Element, now: Time) -> Vec<JobSummary> {
             "move" => "move a resource",
             "units" => "run systemctl",
             "test" => "test a service",
+            "push" => "copy the files of a service",
             _ => "planned work",
         };
         // Release 0.3.0 records neither the owner nor the time.
