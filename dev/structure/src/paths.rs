@@ -10,6 +10,7 @@ const OTHERS: &[(&str, &str)] = &[
     ("crm/src/script/model.rs", "the machine's distribution"),
     ("quorate/src/pages.rs", "texts"),
     ("agents/src/unit/definition.rs", "systemd's folders for services"),
+    ("push/src/protected.rs", "the paths of services"),
     ("readiness/src/files.rs", "the paths of services"),
     ("readiness/src/units.rs", "the paths of services"),
     ("scheduler/src/bundle.rs", "paths in containers"),

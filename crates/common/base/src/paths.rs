@@ -120,6 +120,8 @@ host_paths! {
     COROSYNC_STATE = "/var/lib/corosync";
     /// The record of the node service's current job, with its secrets.
     NODE_JOB = "/var/lib/corosync/quorate-job.json";
+    /// The new and the old files of a service, during `quorate service push`.
+    PUSHES = "/var/lib/corosync/quorate-push";
     /// What the node service shows of its jobs to all users.
     NODE_JOB_SUMMARY = "/run/quorate-job.json";
     /// Exists while the cluster key is replaced: what the engine also accepts.

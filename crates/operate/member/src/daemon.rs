@@ -128,6 +128,8 @@ impl Daemon {
         match message {
             Message::Ask(_, Question::Reach { observer, .. })
                 if observer.id != self.group.own.node => {}
+            Message::Ask(_, Question::Push { receivers, .. })
+                if receivers.iter().all(|it| it.id != self.group.own.node) => {}
             Message::Ask(id, question) => {
                 self.spawn(move |host| Finished::Answer(id, host.answer(&question)));
             }

@@ -28,6 +28,11 @@ pub enum Question {
         params: BTreeMap<String, String>,
         limit: Duration,
     },
+    /// An encrypted request of `quorate service push`. Only the `receivers` reply.
+    Push {
+        receivers: Vec<Node>,
+        sealed: String,
+    },
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -40,4 +45,5 @@ pub enum Answer {
     Check(Result<(), Error>),
     Stop(stop::State),
     Reach(Result<(), String>),
+    Push(Result<String, String>),
 }

@@ -35,6 +35,7 @@ impl Host for ThisHost {
             Question::Reach { params, limit, .. } => {
                 Answer::Reach(agents::builtin::Endpoint::ask_once(params, *limit))
             }
+            Question::Push { sealed, .. } => Answer::Push(push::answer(sealed)),
             Question::Vote => Answer::Vote(voter().has_vote()),
             Question::ForceVote(members) => {
                 voter().force(members.iter().map(|it| it.id.0).collect());

@@ -1,9 +1,10 @@
-//! Performs the steps of the jobs in the CIB, and this node's `systemctl` commands.
+//! Performs the steps of the jobs in the CIB, and this node's `systemctl` commands and pushes.
 //!
 //! [`Decider`] says what to do, without I/O. `JobRunner` does it, in a thread that sleeps while the
 //! CIB has no job.
 
 mod decider;
+mod pushes;
 
 use std::panic::{self, AssertUnwindSafe};
 use std::sync::Arc;
@@ -20,6 +21,7 @@ use plans::{Error, ErrorKind};
 use qb::mainloop::now;
 
 pub use decider::{Decider, Responsibility, Work};
+use pushes::Pushes;
 
 /// Time limits, the state of the DC and the end of a command change nothing in the CIB. So while a
 /// job is open, the worker also decides at this interval.
@@ -40,6 +42,8 @@ pub(crate) struct JobRunner {
     decider: Decider,
     /// Each task has a thread, because `systemctl` must not delay a revert.
     running_task: Option<Receiver<TaskResult>>,
+    /// `None` in a process that takes no part in pushes.
+    pushes: Option<Pushes>,
     on_task_end: Arc<dyn Fn() + Send + Sync>,
 }
 
@@ -49,12 +53,18 @@ impl JobRunner {
         on_task_end: impl Fn() + Send + Sync + 'static,
     ) -> JobRunner {
         let decider = Decider::new(responsibility);
-        JobRunner { decider, running_task: None, on_task_end: Arc::new(on_task_end) }
+        let pushes = (responsibility == Responsibility::StepsAndTasks).then(Pushes::new);
+        JobRunner { decider, running_task: None, pushes, on_task_end: Arc::new(on_task_end) }
+    }
+
+    /// A node may have to restore its files after the job has ended without it.
+    fn has_open_push(&self) -> bool {
+        self.pushes.as_ref().is_some_and(Pushes::is_open)
     }
 
     /// Finishes the jobs whenever the CIB has any. Returns when `changes` is closed.
     pub fn serve(mut self, changes: &Receiver<CibChange>) {
-        while changes.iter().any(|change| change.has_jobs) {
+        while changes.iter().any(|change| change.has_jobs || self.has_open_push()) {
             let mut last_error = None;
             loop {
                 let began = Instant::now();
@@ -100,7 +110,10 @@ impl JobRunner {
             watch.share_ages();
         }
         self.decider.handle_connect();
-        while status::jobs::has_any(&watch.snapshot.cib) {
+        while status::jobs::has_any(&watch.snapshot.cib) || self.has_open_push() {
+            if let Some(pushes) = &mut self.pushes {
+                pushes.advance(&mut watch, &node, &self.on_task_end)?;
+            }
             self.collect_task();
             let here = DecidingHost::read(&node, &watch.snapshot.cib);
             match self.decider.next(now(), &watch.snapshot, &here) {

@@ -3,6 +3,7 @@
 mod change;
 mod downtime;
 mod list;
+mod push;
 mod report;
 mod test;
 
@@ -69,6 +70,7 @@ pub fn command() -> Command {
             cli::command("list", "show the services and their parts").arg(cli::json()),
             changing("remove", "stop the service, and delete it", &[]),
             changing("reload", "let the service's units read their configuration again", &[flag("force", ' ', "reload although the active node is not ready")]),
+            changing("push", "copy the service's --files from this node to the others, and reload it", &[flag("force", ' ', "leave out the nodes that cannot take the files")]),
             changing("test", "run the service on each node, and report its downtime", &of_test),
         ])
         .after_help("Example: quorate service add web --unit nginx --address 10.0.0.100/24 --check http://:80/")
@@ -81,6 +83,7 @@ pub fn main(location: &CibLocation, args: &[String]) -> i32 {
         require_own_options(verb, parsed)?;
         match verb {
             "list" => list::run(location, parsed),
+            "push" => push::run(location, parsed, name),
             "test" => test::run(location, parsed, name),
             _ => change::run(location, parsed, verb, name),
         }
