@@ -20,9 +20,10 @@ pub(crate) async fn ask(
     stream: impl AsyncRead + AsyncWrite + Unpin,
     to: &Address,
 ) -> Outcome<StatusCode> {
-    let Address { path, authority, .. } = to;
+    let Address { path, authority, login, .. } = to;
+    let login = login.as_ref().map(|it| format!("Authorization: {it}\r\n")).unwrap_or_default();
     let request = format!(
-        "GET {path} HTTP/1.1\r\nHost: {authority}\r\nUser-Agent: {USER_AGENT}\r\n\
+        "GET {path} HTTP/1.1\r\nHost: {authority}\r\nUser-Agent: {USER_AGENT}\r\n{login}\
          Connection: close\r\nAccept: */*\r\n\r\n"
     );
     let mut stream = BufReader::new(stream);

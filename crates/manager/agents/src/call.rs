@@ -5,7 +5,7 @@
 //! Source: `spec/agents.md` §2.1–2.4, §3, §4; `spec/pacemaker-cluster.md` §16.2–16.4.
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use base::paths;
@@ -17,6 +17,10 @@ use crate::exit_status::{
 };
 use crate::find::AgentDirs;
 use crate::systemd;
+use crate::unit::excerpt;
+
+/// For these actions, every exit status but 0 is a failure.
+const QUOTED_ACTIONS: [&str; 4] = ["start", "stop", "promote", "demote"];
 
 /// A request to run one action of an agent.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -90,7 +94,8 @@ pub enum Plan {
 
 impl Plan {
     /// Like [`Plan::outcome_of`], and quotes what a user's failed command has printed. The agent
-    /// cannot collect that: processes that the command leaves behind keep its descriptors.
+    /// cannot collect that: processes that the command leaves behind keep its descriptors. Also
+    /// quotes the error output of an agent that fails without an exit reason.
     pub fn outcome_with_output(&self, finished: &Finished, timeout: Duration) -> Outcome {
         let Finished { ended, stdout, stderr } = finished;
         let mut outcome = self.outcome_of(ended, stderr, timeout);
@@ -106,6 +111,15 @@ impl Plan {
                 [errors, stdout].into_iter().filter(|it| it.len() < base::limits::AGENT_OUTPUT_MAX);
             let mut quotes = complete.filter_map(|it| quote::last_lines(it, &secrets));
             reason.extend(quotes.next().map(|lines| format!("; output: {lines}")));
+        }
+        if let Plan::Steps(steps, Rules::Ocf | Rules::Builtin | Rules::Lsb) = self
+            && let ([Step::Run(agent)], Ended::Exited(code @ 1..)) = (steps.as_slice(), ended)
+            && agent.args.first().is_some_and(|it| QUOTED_ACTIONS.contains(&&**it))
+            && outcome.reason.is_none()
+            && stderr.len() < base::limits::AGENT_OUTPUT_MAX
+        {
+            let lines = quote::lines_with_cause(stderr, &agent.secrets());
+            outcome.reason = lines.map(|it| format!("exit status {code}; output: {it}"));
         }
         outcome
     }
@@ -211,30 +225,50 @@ impl Call {
             }
             Plan::Steps(vec![Step::Run(command)], Rules::Systemd)
         };
+        let (drop_in, text) = systemd::override_file(&unit);
+        let (timeouts_file, timeouts) = systemd::timeouts_file(&unit, &self.params);
         let with_reload = |first: Step, action: &str| {
+            let path = timeouts_file.clone();
+            // Nothing stays for a unit that the cluster has stopped.
+            let last = (action == "stop" && timeouts.is_some()).then(|| Step::Remove(path.clone()));
+            let second = match timeouts.clone() {
+                Some(text) if action == "stop" => try_to_write(&path, &text),
+                Some(text) => Step::Write { path, text },
+                None => Step::Remove(path),
+            };
             let reload = Step::Prepare(Command::new(&helper, &["systemd-unit", "reload"]));
             match run(action) {
                 Plan::Steps(steps, rules) => {
-                    Plan::Steps([first, reload].into_iter().chain(steps).collect(), rules)
+                    let all = [first, second, reload].into_iter().chain(steps).chain(last);
+                    Plan::Steps(all.collect(), rules)
                 }
                 done => done,
             }
         };
-        let (drop_in, text) = systemd::override_file(&unit);
         match self.action.as_str() {
             "monitor" | "status" => run("monitor"),
             "start" => with_reload(Step::Write { path: drop_in, text }, "start"),
             "stop" => with_reload(Step::Remove(drop_in), "stop"),
+            excerpt::ACTION => {
+                let param = |name| self.params.get(name).map_or("", String::as_str);
+                let args = ["systemd-unit", excerpt::ACTION, param("units"), param("lines")];
+                Plan::Steps(vec![Step::Run(Command::new(&helper, &args))], Rules::Systemd)
+            }
             action @ ("restart" | systemd::WATCH | systemd::FIND_COPY) => run(action),
             _ => Plan::Done(Outcome::new(ocf::UNIMPLEMENTED, ExecStatus::NotSupported)),
         }
     }
 }
 
+/// Unlike [`Step::Write`], this cannot fail a stop, which would get a node with a full disk fenced.
+fn try_to_write(path: &Path, text: &str) -> Step {
+    let script = r#"umask 022; mkdir -p "${1%/*}" && printf %s "$2" >"$1""#;
+    Step::Prepare(Command::new("/bin/sh", &["-c", script, "sh", &path.to_string_lossy(), text]))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
-    use std::path::Path;
 
     fn call(agent: &str, action: &str) -> Call {
         Call {
@@ -311,6 +345,51 @@ mod tests {
         let stderr = format!("noise\nocf-exit-reason:{}", "x".repeat(300));
         assert_eq!(reason(&call("ocf:quorate:IPaddr", "start"), "", &stderr).len(), 300);
         assert_eq!(reason(&call("ocf:heartbeat:IPaddr", "start"), "", &stderr).len(), 128);
+    }
+
+    #[test]
+    fn an_agent_that_fails_without_an_exit_reason_is_quoted() {
+        let mut stop = call("ocf:heartbeat:Filesystem", "stop");
+        stop.params.insert("password".into(), "hunter2".into());
+        assert_eq!(
+            reason(&stop, "", "as hunter2\numount: /x: target is busy.\n"),
+            "exit status 1; output: as ****** | umount: /x: target is busy."
+        );
+        assert_eq!(reason(&stop, "", "noise\nocf-exit-reason:own"), "own");
+        let (stdout, stderr) = (String::new(), "noise".into());
+        let finished = Finished { ended: Ended::Exited(7), stdout, stderr };
+        let probe = call("ocf:heartbeat:Filesystem", "monitor");
+        let plan = probe.plan(&AgentDirs::under(Path::new("/nowhere")));
+        assert_eq!(plan.outcome_with_output(&finished, probe.timeout).reason, None);
+    }
+
+    #[test]
+    fn systemd_gets_the_timeouts_of_a_service_until_its_stop_has_ended() {
+        let steps = |agent, action| {
+            let mut call = call(agent, action);
+            call.params.insert("CRM_meta_service_stop_timeout".into(), "5min".into());
+            let Plan::Steps(steps, _) = call.plan(&AgentDirs::under(Path::new("/nowhere"))) else {
+                panic!("{action} needs a process");
+            };
+            steps
+        };
+        let path = systemd::timeouts_file("x.service", &BTreeMap::new()).0;
+        let text = "[Service]\nTimeoutStopSec=300\n";
+        let write = Step::Write { path: path.clone(), text: text.into() };
+        assert!(steps("systemd:x", "start").contains(&write));
+        let stop = steps("systemd:x", "stop");
+        assert!(stop.contains(&try_to_write(&path, text)) && !stop.contains(&write));
+        assert_eq!(stop.last(), Some(&Step::Remove(path)));
+        assert!(!format!("{:?}", steps("systemd:x.timer", "start")).contains("TimeoutStopSec"));
+    }
+
+    #[test]
+    fn the_file_of_a_stop_is_written_with_its_folder() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("a b\\x2d.d/timeouts.conf");
+        let Step::Prepare(command) = try_to_write(&path, "a=%s\n") else { panic!("it may fail") };
+        programs::Program::new(command.program).args(command.args).text(needs::DEADLINE).unwrap();
+        assert_eq!(std::fs::read_to_string(path).unwrap(), "a=%s\n");
     }
 
     #[test]

@@ -198,7 +198,7 @@ impl Stall {
         Stall { tasks, output, pressures, awaited: None }
     }
 
-    /// One line, such as "in mount.nfs, waiting for a network file system; I/O pressure 87 %".
+    /// One line, such as "in mount.nfs, waiting for a network file system; I/O pressure 87 percent".
     /// `None` if the process has disappeared.
     pub fn summary(&self) -> Option<String> {
         if let Some(awaited) = &self.awaited {
@@ -208,7 +208,9 @@ impl Stall {
         let task = self.tasks.iter().rev().max_by_key(|task| task.rank())?;
         let high = self.pressures.iter().filter(|pressure| pressure.percent >= HIGH_PRESSURE);
         let highest = high.max_by(|one, other| one.percent.total_cmp(&other.percent));
-        let pressure = highest.map(|pressure| format!("; {pressure}")).unwrap_or_default();
+        // Some agents, such as pgsql, use the output of crm_mon as the format of printf.
+        let text = |it: &Pressure| format!("; {it}").replace('%', "percent");
+        let pressure = highest.map(text).unwrap_or_default();
         Some(format!("in {}, {}{pressure}", task.name, task.activity()))
     }
 
@@ -264,7 +266,7 @@ mod tests {
         let stall = Stall::read(&proc, 10, "mounting\n\n", &[]);
         assert_eq!(
             stall.summary().unwrap(),
-            "in mount.nfs, waiting for a network file system; I/O pressure 87 %"
+            "in mount.nfs, waiting for a network file system; I/O pressure 87 percent"
         );
         assert_eq!(
             stall.details(),

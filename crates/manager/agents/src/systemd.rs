@@ -3,11 +3,16 @@
 //!
 //! Source: `spec/pacemaker-cluster.md` §16.4, `spec/agents.md` §4.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use crate::exit_status::{ExecStatus, Outcome, ocf};
 use crate::unit;
 pub use crate::unit::{FIND_COPY, WATCH, WATCH_TIME};
+
+/// The meta attributes of a start or stop that replace systemd's timeouts for a service unit.
+pub const START_TIMEOUT: &str = "service-start-timeout";
+pub const STOP_TIMEOUT: &str = "service-stop-timeout";
 
 const SUFFIXES: [&str; 5] = [".service", ".socket", ".mount", ".timer", ".path"];
 
@@ -37,6 +42,22 @@ pub fn override_file(unit: &str) -> (PathBuf, String) {
         text.push_str("\n[Service]\nRestart=no\n");
     }
     (path, text)
+}
+
+/// The path of the drop-in with a unit's timeouts, and its content if the parameters of the action
+/// set one. systemd would otherwise end a slow start or stop before the cluster does.
+pub fn timeouts_file(unit: &str, params: &BTreeMap<String, String>) -> (PathBuf, Option<String>) {
+    // The last name has precedence, also over `override.conf`.
+    let path = PathBuf::from(format!("{}/{unit}.d/zz-quorate-timeouts.conf", base::paths::SYSTEMD));
+    let line = |(setting, meta): (&str, &str)| {
+        let time = params.get(&format!("CRM_meta_{}", meta.replace('-', "_")))?;
+        let seconds = base::interval::parse_ms(time).ok()?.div_ceil(1000);
+        // To systemd, 0 means no limit.
+        (seconds > 0).then(|| format!("{setting}={seconds}\n"))
+    };
+    let all = [("TimeoutStartSec", START_TIMEOUT), ("TimeoutStopSec", STOP_TIMEOUT)];
+    let lines = String::from_iter(all.into_iter().filter_map(line));
+    (path, (unit.ends_with(".service") && !lines.is_empty()).then(|| format!("[Service]\n{lines}")))
 }
 
 /// Interprets an exit status of [`crate::unit`].

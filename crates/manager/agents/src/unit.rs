@@ -17,7 +17,10 @@
 mod copy;
 mod definition;
 mod environment;
+pub mod excerpt;
+mod journal;
 mod log;
+mod reload;
 mod service;
 mod shutdown;
 pub(crate) mod signals;
@@ -31,6 +34,7 @@ use std::time::{Duration, Instant};
 use crate::exit_status::{EXIT_REASON_PREFIX, ocf};
 use dbus::{Bus, CallError, Value};
 pub use definition::{Definition, Definitions};
+pub use reload::{lacks_reload, reload};
 use service::{Properties, Service, elements, number};
 
 /// The exit status for a unit that is being started or stopped.
@@ -97,6 +101,9 @@ pub fn main(args: &[String]) -> i32 {
     let is_recurring = std::env::var(INTERVAL_VARIABLE).is_ok_and(|it| it != "0");
     let action = if action == "monitor" && is_recurring { RECURRING_MONITOR } else { action };
     let unit = args.get(2).map_or("", String::as_str);
+    if action == excerpt::ACTION {
+        return print_excerpt(unit, args.get(3).and_then(|it| it.parse().ok()).unwrap_or(0));
+    }
     let timeout_ms = std::env::var(TIMEOUT_VARIABLE).ok().and_then(|it| it.parse::<u32>().ok());
     let timeout = Duration::from_millis(timeout_ms.unwrap_or(20_000).into());
     if matches!(action, "start" | "stop" | "restart") {
@@ -107,6 +114,48 @@ pub fn main(args: &[String]) -> i32 {
         eprintln!("{EXIT_REASON_PREFIX}{reason}");
     }
     code
+}
+
+fn print_excerpt(units: &str, lines: usize) -> i32 {
+    match excerpt::read(units, lines) {
+        Ok(excerpt) => {
+            print!("{excerpt}");
+            ocf::OK
+        }
+        Err(why) => {
+            eprintln!("{EXIT_REASON_PREFIX}{why}");
+            ocf::UNKNOWN_ERROR
+        }
+    }
+}
+
+/// The clock of systemd's properties that end with `Monotonic`.
+pub(crate) fn monotonic_us() -> u64 {
+    let now = rustix::time::clock_gettime(rustix::time::ClockId::Monotonic);
+    u64::try_from(now.tv_sec * 1_000_000 + now.tv_nsec / 1000).unwrap_or(0)
+}
+
+/// Asks systemd once, over a connection of its own.
+fn read_properties(unit: &str) -> Result<Properties, CallError> {
+    read_properties_within(unit, Duration::from_secs(5))
+}
+
+fn read_properties_within(unit: &str, limit: Duration) -> Result<Properties, CallError> {
+    let mut bus = Bus::systemd()?;
+    bus.set_timeout(limit)?;
+    let mut systemd = Systemd { bus, connect: &mut Bus::systemd, peer: String::new() };
+    let path = systemd.load(unit)?;
+    systemd.properties(&path)
+}
+
+/// When the latest start of a unit has begun, as for [`monotonic_us`]. That is now while the stop of
+/// a restart runs. `None` if the unit does not run, or systemd does not answer within `limit`.
+pub(crate) fn started_at_us(unit: &str, limit: Duration) -> Option<u64> {
+    let properties = read_properties_within(unit, limit).ok()?;
+    match properties.text("ActiveState") {
+        "active" | "activating" => Some(properties.number("InactiveExitTimestampMonotonic")),
+        _ => matches!(properties.list("Job"), [Value::U32(1..), _]).then(monotonic_us),
+    }
 }
 
 /// Asks systemd whether a unit exists. Transient and generated units have no permanent file.
@@ -449,7 +498,7 @@ impl Systemd<'_> {
 fn evidence(unit: &str, properties: &Properties) -> String {
     let log = match log::last_lines(unit, properties) {
         Some(lines) => format!("log: {lines}"),
-        None => format!("see `journalctl -u {unit}`"),
+        None => format!("see `journalctl -u {}`", log::real_name(unit, properties)),
     };
     properties.failure().map(|it| it + "; ").unwrap_or_default() + &log
 }

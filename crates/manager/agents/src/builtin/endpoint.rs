@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use http_client::{Address, look_up, reach, unverified_status, within};
 
 use super::params::{Invalid, Params};
+use super::statuses::Statuses;
 
 #[derive(Clone, Copy)]
 enum Protocol {
@@ -26,10 +27,11 @@ pub struct Endpoint {
     url: Address,
     /// Where to connect. The URL's host then only names the site.
     host: String,
+    accepted: Statuses,
 }
 
 impl Endpoint {
-    /// Reads the parameters `url` and `address` of `HealthCheck`; `None` without a URL.
+    /// Reads the parameters `url`, `address` and `accept_status` of `HealthCheck`; `None` without a URL.
     pub fn of(params: &Params) -> Result<Option<Endpoint>, Invalid> {
         let address = params.parse("address", "an IP address", |it| it.parse().ok())?;
         let parse = |url| {
@@ -39,7 +41,17 @@ impl Endpoint {
                 why: format!("the parameter `url` is invalid: {why}"),
             })
         };
-        params.word("url").map(parse).transpose()
+        let endpoint = params.word("url").map(parse).transpose()?;
+        match (endpoint, params.parse("accept_status", Statuses::EXPECTED, Statuses::parse)?) {
+            (endpoint, None) => Ok(endpoint),
+            (Some(it @ Endpoint { protocol: Protocol::Http, .. }), Some(accepted)) => {
+                Ok(Some(Endpoint { accepted, ..it }))
+            }
+            _ => Err(Invalid {
+                name: "accept_status",
+                why: "the parameter `accept_status` needs a `url` with http:// or https://".into(),
+            }),
+        }
     }
 
     fn parse(text: &str, address: Option<std::net::IpAddr>) -> Result<Endpoint, String> {
@@ -50,22 +62,24 @@ impl Endpoint {
             "tcp" => (Protocol::Tcp, "http"),
             _ => return Err("it must begin with http://, https:// or tcp://".into()),
         };
+        let authority = rest.split('/').next().unwrap_or_default();
+        let (login, rest) = rest.split_at(authority.rfind('@').map_or(0, |at| at + 1));
         let omitted = match address {
             _ if !rest.is_empty() && !rest.starts_with([':', '/']) => String::new(),
             Some(address) if address.is_ipv6() => format!("[{address}]"),
             Some(address) => address.to_string(),
             None => "localhost".into(),
         };
-        let url = Address::parse(&format!("{scheme}://{omitted}{rest}"))?;
-        if url.login.is_some() {
-            return Err("it must not contain a login; use a command for that".into());
+        let url = Address::parse(&format!("{scheme}://{login}{omitted}{rest}"))?;
+        if matches!(protocol, Protocol::Tcp) && url.login.is_some() {
+            return Err("only http:// and https:// can have a login".into());
         }
         let ends_with_port = rest.trim_end_matches('/').ends_with(&format!(":{}", url.port));
         if matches!(protocol, Protocol::Tcp) && !(ends_with_port && url.path == "/") {
             return Err("it must end with a port, as tcp://:5432 does".into());
         }
         let host = address.map_or_else(|| url.host(), |it| it.to_string());
-        Ok(Endpoint { protocol, url, host })
+        Ok(Endpoint { protocol, url, host, accepted: Statuses::default() })
     }
 
     /// Asks once, with the parameters of a check. Only an answer that passes is a success.
@@ -110,7 +124,7 @@ impl Endpoint {
             Protocol::Http => within(limit, unverified_status(&self.url, at)).map(Some),
         };
         match status {
-            Ok(Some(status)) if !status.is_success() && !status.is_redirection() => {
+            Ok(Some(status)) if !self.accepted.contains(status.as_u16()) => {
                 Err(format!("{host} port {port} replied with status {status}"))
             }
             Ok(_) => Ok(CheckOutcome::Passed),
@@ -139,10 +153,36 @@ mod tests {
             (" HTTP:// ", "10.0.0.1", "10.0.0.1 80 10.0.0.1/"),
             ("https:///up", "fd00::1", "fd00::1 443 fd00::1/up"),
             ("https://shop.example", "10.0.0.1", "10.0.0.1 443 shop.example/"),
+            ("http://me:p%40w@:81/a@b", "10.0.0.1", "10.0.0.1 81 10.0.0.1/a@b"),
             ("tcp://[::1]:5432/", "", "::1 5432 ::1/"),
         ] {
             assert_eq!(parsed(url, address).unwrap(), expected);
         }
+    }
+
+    /// Asks a server that replies 200 to the login `me:p@w`, and otherwise 401.
+    fn ask(login: &str, accepted: &str) -> Result<(), String> {
+        use std::io::{BufRead, BufReader, Write};
+        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let url = format!("http://{login}:{}/", listener.local_addr().unwrap().port());
+        std::thread::spawn(move || {
+            let stream = listener.accept().unwrap().0;
+            let head = BufReader::new(&stream).lines().map(Result::unwrap);
+            let head = Vec::from_iter(head.take_while(|it| !it.is_empty()));
+            let is_known = head.contains(&"Authorization: Basic bWU6cEB3".into());
+            write!(&stream, "HTTP/1.1 {}\r\n\r\n", if is_known { 200 } else { 401 })
+        });
+        let params = [("url", &*url), ("address", "127.0.0.1"), ("accept_status", accepted)];
+        let params = params.map(|(name, value)| (name.to_owned(), value.to_owned()));
+        Endpoint::ask_once(&params.into(), needs::DEADLINE)
+    }
+
+    #[test]
+    fn a_protected_page_passes_with_a_login_or_an_accepted_status() {
+        assert!(ask("", "").unwrap_err().contains("status 401"));
+        assert_eq!(ask("", "401"), Ok(()));
+        assert_eq!(ask("me:p%40w@", ""), Ok(()));
+        assert!(ask("me:p%40w@", "401").unwrap_err().contains("status 200"));
     }
 
     #[test]
@@ -152,7 +192,8 @@ mod tests {
             ("tcp://db", "end with a port"),
             ("tcp://:80/x:80", "end with a port"),
             ("http://:99999", "from 1 to 65535"),
-            ("http://me:hunter2@shop", "login"),
+            ("tcp://me:hunter2@shop:1", "login"),
+            ("http://me:hunter2@:0/", "from 1 to 65535"),
         ] {
             let why = parsed(url, "").unwrap_err().why;
             assert!(why.contains(cause) && !why.contains("hunter2"), "{url}: {why}");

@@ -6,8 +6,11 @@ use std::time::{Duration, Instant};
 
 use super::endpoint::{CheckOutcome, Endpoint};
 use super::shell::{Completion, Shell, command_in};
-use super::{Invalid, Params, failed, guard, instance, time_for_commands, usage, write_state};
+use super::{
+    Invalid, Params, failed, guard, instance, meta, time_for_commands, usage, write_state,
+};
 use crate::exit_status::{COMMAND_FAILED, ocf};
+use crate::{systemd, unit};
 
 pub(super) const METADATA: &str = r#"<?xml version="1.0"?>
 <resource-agent name="HealthCheck" version="1.0">
@@ -18,13 +21,23 @@ Checks that an application answers. The start and the monitor repeat the check u
 <shortdesc lang="en">Health check over HTTP, HTTPS, TCP or a command</shortdesc>
 <parameters>
 <parameter name="url">
-<longdesc lang="en">What to ask, such as http://:80/health, https://shop.example/ or tcp://:5432. A page must have a status from 200 to 399. The certificate is not checked.</longdesc>
+<longdesc lang="en">What to ask, such as http://:80/health, https://shop.example/ or tcp://:5432. A page may need a login, as in http://USER:PASSWORD@:80/. The certificate is not checked.</longdesc>
 <shortdesc lang="en">Page or port</shortdesc>
 <content type="string"/>
 </parameter>
 <parameter name="address">
 <longdesc lang="en">The IP address to connect to. The default is the host in "url", or else localhost.</longdesc>
 <shortdesc lang="en">IP address</shortdesc>
+<content type="string"/>
+</parameter>
+<parameter name="accept_status">
+<longdesc lang="en">The HTTP statuses with which the check passes, such as 401 or 200-299,401.</longdesc>
+<shortdesc lang="en">Accepted statuses</shortdesc>
+<content type="string" default="200-399"/>
+</parameter>
+<parameter name="units">
+<longdesc lang="en">The application's systemd units, with spaces between them. After "systemctl restart" of one, the check gets the time of its start again, and reports "degraded" until it passes.</longdesc>
+<shortdesc lang="en">Units that may restart</shortdesc>
 <content type="string"/>
 </parameter>
 <parameter name="command">
@@ -101,7 +114,18 @@ pub(super) fn main(args: &[String]) -> i32 {
         return ocf::OK;
     }
     let time = time_for_commands().unwrap_or(DEFAULT_TIME);
-    match test.run(user, &marker, time) {
+    let result = test.run(user, &marker, time);
+    if action == "start" {
+        Start::now().record(&marker);
+    } else if let Err(why) = &result
+        && let Some(unit) = restarted_unit(&params, &marker)
+    {
+        return failed(
+            ocf::DEGRADED,
+            &format!("{unit} was restarted, and is not ready yet: {why}"),
+        );
+    }
+    match result {
         Ok(CheckOutcome::Passed) if action == "start" => write_state(&marker, ""),
         Ok(CheckOutcome::Passed) => ocf::OK,
         // Neither a restart nor a move would help. The first monitor reports the problem.
@@ -119,6 +143,48 @@ pub(super) fn main(args: &[String]) -> i32 {
             _ => failed(ocf::UNKNOWN_ERROR, &why),
         },
     }
+}
+
+/// When the check's start has ended, and how long it was allowed to take.
+struct Start {
+    at_us: u64,
+    limit_us: u64,
+}
+
+impl Start {
+    fn now() -> Start {
+        let limit_us = meta("timeout").unwrap_or_default().as_micros().try_into().unwrap_or(0);
+        Start { at_us: unit::monotonic_us(), limit_us }
+    }
+
+    /// Without the file, a restart by hand counts as a failure.
+    fn record(&self, marker: &Path) {
+        let text = format!("{} {}", self.at_us, self.limit_us);
+        _ = fs::write(marker.with_added_extension("start"), text);
+    }
+
+    fn read(marker: &Path) -> Option<Start> {
+        let text = fs::read_to_string(marker.with_added_extension("start")).ok()?;
+        let (at, limit) = text.split_once(' ')?;
+        Some(Start { at_us: at.parse().ok()?, limit_us: limit.parse().ok()? })
+    }
+
+    /// The cluster starts the units before the check, so a later start is an administrator's.
+    fn allows_for(&self, unit_started_us: u64, now_us: u64) -> bool {
+        unit_started_us > self.at_us && now_us.saturating_sub(unit_started_us) < self.limit_us
+    }
+}
+
+/// A unit that was restarted outside the cluster, and may still need time for its first answer.
+fn restarted_unit<'a>(params: &'a Params, marker: &Path) -> Option<&'a str> {
+    // The monitor has 2 s left.
+    const LIMIT: Duration = Duration::from_millis(300);
+    let (start, began) = (Start::read(marker)?, Instant::now());
+    let units = params.word("units")?.split_whitespace();
+    units.take_while(|_| began.elapsed() < LIMIT).find(|it| {
+        let started = unit::started_at_us(&systemd::unit_name(it), LIMIT);
+        started.is_some_and(|at| start.allows_for(at, unit::monotonic_us()))
+    })
 }
 
 /// Returns the number of recent failures on this node. One counts for each start.
@@ -180,4 +246,16 @@ fn repeat(
         }
     }
     result
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_recent_restart_after_the_start_of_the_check_excuses_a_failure() {
+        let start = Start { at_us: 100, limit_us: 30 };
+        assert!(start.allows_for(200, 229));
+        assert!(!start.allows_for(200, 230) && !start.allows_for(99, 101));
+    }
 }

@@ -29,6 +29,7 @@ pub(crate) mod processes;
 pub(crate) mod rtnetlink;
 mod script;
 mod shell;
+mod statuses;
 mod web;
 
 use std::path::{Path, PathBuf};
@@ -44,6 +45,7 @@ pub use endpoint::Endpoint;
 pub use network::{Network, Place};
 pub use own_address::OwnAddresses;
 pub use params::{Invalid, Params};
+pub use statuses::Statuses;
 
 pub const HEALTH_CHECK: &str = "HealthCheck";
 

@@ -1,11 +1,57 @@
 //! Shortens a service's output for an exit reason, which every reader of the CIB's status sees.
 
 const SEPARATOR: &str = " | ";
-const LINES_MAX: usize = 3;
+pub(crate) const LINES_MAX: usize = 3;
 /// For all lines together.
 const BYTES_MAX: usize = 360;
 /// Nothing longer is searched for secrets, or quoted.
 const SEARCHED_MAX: usize = 4096;
+
+/// Words of a line that names a cause, in lower case. Those of the first list are the more precise.
+const CAUSES: [&[&str]; 2] = [
+    &[
+        "address already in use",
+        "cannot assign requested address",
+        "permission denied",
+        "operation not permitted",
+        "no such file",
+        "no space left",
+        "read-only file system",
+        "input/output error",
+        "cannot allocate memory",
+        "too many open files",
+        "connection refused",
+        "is busy",
+        "resource busy",
+        "syntax error",
+        "unknown directive",
+        "unknown keyword",
+        "unknown option",
+        "unknown variable",
+    ],
+    &["[emerg]", ":emerg]", "[alert]", "[crit]", "[error]", "error:", "fatal", "panic"],
+];
+
+/// Like [`last_lines`]. But many programs end with general remarks, so if only an earlier line names
+/// a cause, this quotes that line, the next one, and the last.
+pub(crate) fn lines_with_cause(output: &str, secrets: &[String]) -> Option<String> {
+    let lines = Vec::from_iter(output.lines().filter(|it| !it.trim().is_empty()));
+    let (earlier, last) = lines.split_at(lines.len().saturating_sub(LINES_MAX));
+    for words in CAUSES {
+        let is_cause = |line: &&str| {
+            let line = line.to_lowercase();
+            words.iter().any(|it| line.contains(it)) && !line.contains("warn")
+        };
+        if last.iter().any(is_cause) {
+            break;
+        }
+        if let Some(at) = earlier.iter().position(is_cause) {
+            let chosen = lines.iter().skip(at).take(LINES_MAX - 1).chain(lines.last());
+            return last_lines(&Vec::from_iter(chosen.copied()).join("\n"), secrets);
+        }
+    }
+    last_lines(output, secrets)
+}
 
 /// The last lines, joined into one. Secrets are masked before a line is cut.
 pub(crate) fn last_lines(output: &str, secrets: &[String]) -> Option<String> {
@@ -40,6 +86,21 @@ mod tests {
         assert_eq!(last_lines("0\n1\na\n\nb\x1bc\r\n", &[]).as_deref(), Some("1 | a | b c"));
         let long = "ä".repeat(999) + "\nend";
         assert_eq!(last_lines(&long, &[]), Some("ä".repeat(178) + " | end"));
+    }
+
+    #[test]
+    fn the_cause_is_quoted_although_general_remarks_follow_it() {
+        let quoted = |output: &str| lines_with_cause(output, &[]).unwrap();
+        let port =
+            "(98)Address already in use: AH00072: make_sock: could not bind to address [::]:80";
+        let end = "AH00015: Unable to open logs\nAction 'start' failed.\nSee the error log.";
+        assert_eq!(
+            quoted(&format!("AH00558: no name\n{port}\nno listening sockets\n{end}")),
+            format!("{port} | no listening sockets | See the error log.")
+        );
+        assert_eq!(quoted("[ERROR] bad page\na\nb\nc"), "[ERROR] bad page | a | c");
+        assert_eq!(quoted("[Warning] Permission denied\na\nb\nc"), "a | b | c");
+        assert_eq!(quoted("x: No such file\na\ny: No such file\nc"), "a | y: No such file | c");
     }
 
     #[test]

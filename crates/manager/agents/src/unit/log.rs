@@ -1,6 +1,4 @@
-//! Reads the last lines that a unit has logged.
-//!
-//! Source: systemd's "Journal Export Format".
+//! Quotes what a unit has logged, for the reason of its failure.
 
 use std::time::Duration;
 
@@ -9,59 +7,55 @@ use dbus::Value;
 use programs::Program;
 
 use super::environment;
+use super::journal::{self, Entry};
 use super::service::{COMMANDS, Properties, elements};
 use crate::exit_status::quote;
 
 /// Recovery waits for these lines, and a disk may hang.
 const TIMEOUT: Duration = Duration::from_millis(500);
+/// How many entries are searched for the cause.
+const SEARCHED: usize = 20;
+/// An error that is older than the last line by more than this has not ended the unit.
+const RELATED_US: u64 = 5_000_000;
 
-/// The last lines since the unit's start, joined into one, without secrets.
+/// The journal knows a unit only by this name, and not by an alias.
+pub(super) fn real_name<'a>(unit: &'a str, properties: &'a Properties) -> &'a str {
+    Some(properties.text("Id")).filter(|it| !it.is_empty()).unwrap_or(unit)
+}
+
+/// A few lines since the unit's start, joined into one, without secrets.
 pub(super) fn last_lines(unit: &str, properties: &Properties) -> Option<String> {
     let since_us =
         Some(properties.number("InactiveExitTimestampMonotonic")).filter(|at| *at > 0)?;
-    // journalctl cannot select the run. With `--since` or `--reverse`, systemd 239 returns other
-    // lines than the last. The lines of a process that ends at once may lack the invocation id.
-    let journalctl = Program::new("journalctl")
-        .args(["--quiet", "--boot", "--output=export", "--lines=3"])
-        .arg(format!("_SYSTEMD_UNIT={unit}"));
-    let lines = messages_since(&journalctl.output(TIMEOUT).ok()?.stdout, since_us);
-    quote::last_lines(&lines, &secrets(properties)?)
+    lines_since(unit, properties, since_us, TIMEOUT)
 }
 
-fn messages_since(mut export: &[u8], since_us: u64) -> String {
-    let (mut lines, mut is_recent) = (String::new(), false);
-    while let Some((name, value, rest)) = next_field(export) {
-        let value = String::from_utf8_lossy(value);
-        match name {
-            // An entry begins with its times.
-            b"__MONOTONIC_TIMESTAMP" => {
-                is_recent = value.parse().is_ok_and(|at: u64| at >= since_us)
-            }
-            b"MESSAGE" if is_recent => lines.extend([&value, "\n"]),
-            _ => {}
-        }
-        export = rest;
-    }
-    lines
+/// The same since a time after the boot.
+pub(super) fn lines_since(
+    unit: &str,
+    properties: &Properties,
+    since_us: u64,
+    limit: Duration,
+) -> Option<String> {
+    // journalctl cannot select the run. The lines of a process that ends at once may lack the
+    // invocation id.
+    let matches = ["--boot".into(), format!("_SYSTEMD_UNIT={}", real_name(unit, properties))];
+    let entries = journal::last_entries(matches, SEARCHED, limit).ok()?;
+    quote::lines_with_cause(&messages_since(&entries, since_us), &secrets(properties, limit)?)
 }
 
-/// The name and value of the first field, and what follows it.
-fn next_field(export: &[u8]) -> Option<(&[u8], &[u8], &[u8])> {
-    let export = export.trim_ascii_start();
-    let (name, rest) = export.split_at(export.iter().position(|it| b"=\n".contains(it))?);
-    let (value, rest) = match rest.split_first()? {
-        (b'=', rest) => rest.split_at(rest.iter().position(|it| *it == b'\n')?),
-        // A value with a line break or another control character has its length in front.
-        (_, rest) => {
-            let (length, rest) = rest.split_first_chunk()?;
-            rest.split_at_checked(u64::from_le_bytes(*length).try_into().ok()?)?
-        }
+/// The last three messages, and those that were logged shortly before the last.
+fn messages_since(entries: &[Entry], since_us: u64) -> String {
+    let related_us = entries.last().map_or(0, |it| it.monotonic_us.saturating_sub(RELATED_US));
+    let is_wanted = |(at, it): &(usize, &Entry)| {
+        it.monotonic_us >= since_us
+            && (it.monotonic_us >= related_us || at + quote::LINES_MAX >= entries.len())
     };
-    Some((name, value, rest))
+    entries.iter().enumerate().filter(is_wanted).flat_map(|(_, it)| [&*it.message, "\n"]).collect()
 }
 
 /// The secrets in the unit's environment and commands. `None` if reading them hangs.
-fn secrets(properties: &Properties) -> Option<Vec<String>> {
+pub(super) fn secrets(properties: &Properties, limit: Duration) -> Option<Vec<String>> {
     let field = |name, at| properties.list(name).iter().filter_map(move |it| elements(it).get(at));
     let patterns = Vec::from_iter(field("EnvironmentFiles", 0).filter_map(Value::text));
     let mut files = String::new();
@@ -69,7 +63,7 @@ fn secrets(properties: &Properties) -> Option<Vec<String>> {
         // The shell expands wildcards, as systemd does.
         let script = r#"IFS=; for file in $@; do cat -- "$file"; printf '\n\0'; done"#;
         let read = Program::new("sh").args(["-c", script, "sh"]).args(patterns);
-        files += &String::from_utf8_lossy(&read.output(TIMEOUT).ok()?.stdout);
+        files += &String::from_utf8_lossy(&read.output(limit).ok()?.stdout);
     }
     let mut text = files.clone();
     for words in COMMANDS.into_iter().flat_map(|name| field(name, 1)) {
@@ -90,13 +84,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_messages_of_this_run_are_read() {
-        let export = b"__MONOTONIC_TIMESTAMP=9\nMESSAGE=old\n\n\
-            __MONOTONIC_TIMESTAMP=10\n_CMDLINE\n\x0b\0\0\0\0\0\0\0\nMESSAGE=no\nMESSAGE=a=b\n\n\
-            __MONOTONIC_TIMESTAMP=11\nMESSAGE\n\x03\0\0\0\0\0\0\0c\nd\n\n";
-        assert_eq!(messages_since(export, 10), "a=b\nc\nd\n");
-        for length in 0..export.len() {
-            assert!("a=b\nc\nd\n".starts_with(&messages_since(&export[..length], 10)));
-        }
+    fn only_the_messages_of_this_run_and_of_its_end_are_read() {
+        let entries = [1, 2, 10, 11, 12, 13].map(|at_s: u64| Entry {
+            monotonic_us: at_s * 1_000_000,
+            message: at_s.to_string(),
+            ..Entry::default()
+        });
+        assert_eq!(messages_since(&entries, 12_000_000), "12\n13\n");
+        assert_eq!(messages_since(&entries, 1), "10\n11\n12\n13\n");
+        assert_eq!(messages_since(&entries[..3], 1), "1\n2\n10\n");
     }
 }
