@@ -13,3 +13,4 @@ pub mod records;
 pub mod timeline;
 pub mod times;
 pub mod transitions;
+pub mod unit_logs;

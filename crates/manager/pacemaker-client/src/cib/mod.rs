@@ -12,6 +12,7 @@ mod copy;
 pub mod kept;
 mod live;
 pub mod remote;
+pub mod unit_log;
 
 pub use ::cib::operation::{Op, call};
 pub use calls::Event;

@@ -16,3 +16,4 @@ pub mod remote;
 pub mod shell;
 #[cfg(test)]
 mod tests;
+mod unit_log;

@@ -12,6 +12,7 @@ use cib::store::{DIRECTORY, Source, Store};
 use cib::{CibVersion, ResultCode};
 use pacemaker_client::account;
 use pacemaker_client::cib::kept::Question;
+use pacemaker_client::cib::unit_log;
 use qb::access::IpcService;
 use qb::background::{Background, Results};
 use qb::mainloop::{Interest, Loop, Signals, Token};
@@ -42,12 +43,17 @@ const HISTORY: Token = Token(12);
 
 /// Reads logs and events for clients.
 static READER: Background = Background::new("history", 256);
+/// Waits for the lines of units, so that a slow journal delays no request for events.
+static UNIT_LOG_READER: Background = Background::new("unit-log", 8);
 /// The node that asked, its request, and the answer.
 type HistoryRead = (Option<String>, xml::Element, Result<xml::Element, ResultCode>);
 
 /// Reads the requested logs, scheduler inputs or events of this node.
 fn read_history(request: &xml::Element) -> Result<xml::Element, ResultCode> {
     let data = messages::field(request, "cib_calldata").ok_or(ResultCode::EINVAL)?;
+    if data.name() == unit_log::NAME {
+        return super::unit_log::answer(data);
+    }
     let answer = if data.name() == "events" {
         events::Journal::local().reply(&data.text()).map(|answer| {
             let mut reply = xml::Element::new("events");
@@ -478,7 +484,10 @@ impl Shell {
                         let result = read_history(&asked.1);
                         results.put((asked.0, asked.1, result));
                     };
-                    if !READER.run(read) {
+                    let data = messages::field(&request, "cib_calldata");
+                    let is_of_units = data.is_some_and(|it| it.name() == unit_log::NAME);
+                    let reader = if is_of_units { &UNIT_LOG_READER } else { &READER };
+                    if !reader.run(read) {
                         self.history.put((to, request, Err(ResultCode::ETIMEDOUT)));
                     }
                 }
