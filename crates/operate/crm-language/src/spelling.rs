@@ -13,6 +13,8 @@ use crate::grammar::DefaultsKind;
 const EXTRA_NAMES: &[&str] = &[
     status::last_test::ATTRIBUTE,
     scheduler::services::EXPENDABLE,
+    agents::systemd::START_TIMEOUT,
+    agents::systemd::STOP_TIMEOUT,
     "container",
     "last-lrm-refresh",
     "master-max",

@@ -10,6 +10,8 @@ pub mod survey;
 #[cfg(test)]
 mod tests;
 
+use std::path::Path;
+
 use admin::review::Force;
 use cib::document::primitives;
 use scheduler::ClusterState;
@@ -71,6 +73,10 @@ pub(crate) fn plan(
         let note = "No node was asked, because this is not the CIB of the local cluster.";
         return Ok((draft, vec![note.into()]));
     }
+    if force == Force::No && Parts::of(&snapshot.cib, name).is_none_or(|it| it.check != parts.check)
+    {
+        require_program(&parts)?;
+    }
     if !snapshot.can_decide() {
         return Err(refused("The cluster has no quorum or no DC; see `quorate status`."));
     }
@@ -99,22 +105,45 @@ pub(crate) fn plan(
     Ok((cib, found.warnings))
 }
 
+/// The nodes would take the path of a page for a missing program, and advise installing it.
+fn require_program(parts: &Parts) -> Result<()> {
+    let Some(check) = parts.check.as_deref().filter(|it| !it.contains(' ')) else { return Ok(()) };
+    let Some(top) = check.strip_prefix('/').and_then(|it| it.split('/').next()) else {
+        return Ok(());
+    };
+    let mount = parts.mount.as_deref().and_then(Mount::parse);
+    let is_mounted = mount.is_some_and(|it| Path::new(check).starts_with(it.folder));
+    if is_mounted || !top.is_empty() && Path::new("/").join(top).exists() {
+        return Ok(());
+    }
+    let detail = format!(
+        "The check `{check}` is not a program on this node. For a page, write http://:80{check} \
+         with its port."
+    );
+    Err(Error::invalid("/check", detail))
+}
+
 /// A new group with one line for each member, for a reader who does not know resources yet.
 pub(crate) fn describe(cib: &Element, name: &str, secrets: &Secrets) -> Vec<String> {
+    let parts = Parts::of(cib, name).unwrap_or_default();
     let line = |member: &Element| {
-        let kind = Kind::of(member)?;
-        let timeout =
-            |task| member.descendants().find(|it| it.get("name") == Some(task))?.get("timeout");
-        let (part, start, stop) = (kind.text(member)?, timeout("start")?, timeout("stop")?);
+        let (kind, timeout) = (Kind::of(member)?, |task| group::timeout_of(member, task));
+        let part = kind.text(member)?;
+        let start = parts.start_timeout.as_deref().or(timeout("start"))?;
+        let stop = parts.stop_timeout.as_deref().or(timeout("stop"))?;
+        let status = parts.accept_status.as_ref().map(|it| format!(" with status {it}"));
+        let status = status.unwrap_or_default();
         let what = match kind {
             Kind::Mount => format!("the file system {part}"),
             Kind::Address => format!("the address {part}"),
             Kind::Unit => format!("the unit {part}, with {start} to start and {stop} to stop"),
-            Kind::Check => format!("the check {part}, which must pass within {start} of a start"),
+            Kind::Check => {
+                format!("the check {part}, which must pass{status} within {start} of a start")
+            }
         };
         Some(format!("+ {}: {what}", member.id()?))
     };
-    let Parts { ready_command, files, .. } = Parts::of(cib, name).unwrap_or_default();
+    let Parts { ready_command, files, .. } = parts.clone();
     let mut lines = vec![format!("+ group {name}")];
     lines.extend(group_of(cib, name).into_iter().flat_map(primitives).filter_map(line));
     lines.extend(ready_command.map(|it| format!("+ readiness: the command {it}")));

@@ -82,13 +82,23 @@ impl Task {
                     why.as_deref().unwrap_or("the node has not answered")
                 ))
             }
-            Some(Err(why)) => Some(format!("`{command}` has failed on {node}: {why}.")),
+            Some(Err(why)) => {
+                Some(format!("`{command}` has failed on {node}: {}.", why.trim_end_matches('.')))
+            }
             None => Some(format!("{node} has not confirmed `{command}`. Check it there.")),
         }
     }
 
+    /// Whether the task has failed because its unit has no reload.
+    pub fn lacks_reload(&self) -> bool {
+        matches!(&self.result, Some(Err(why)) if agents::unit::lacks_reload(why))
+    }
+
     /// Runs `systemctl`, and waits for it. The error is a clause.
     pub fn run(&self, cib: &Element) -> std::result::Result<(), String> {
+        if self.action == Action::Reload {
+            return agents::unit::reload(&unit_name(&self.unit), COMMAND_TIMEOUT);
+        }
         let program = Program::new("systemctl").args([self.verb(), "--", &unit_name(&self.unit)]);
         let short = |text: String| text.trim_end_matches(['.', '\n']).chars().take(300).collect();
         if self.action == Action::Disable {

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use admin::nvpairs::sanitized_id;
 use agents::builtin::{HEALTH_CHECK, address_in};
+use agents::systemd::{START_TIMEOUT, STOP_TIMEOUT};
 use cib::document::primitives;
 use status::readiness::UnitLimits;
 use xml::Element;
@@ -16,6 +17,8 @@ use crate::pairs::{META, PARAMS, get, put};
 const NAME_MAX: usize = 64;
 /// How long an application may need for its first answer, unless its unit says more.
 const FIRST_ANSWER_S: u32 = 30;
+/// A check gives up shortly before its timeout, but must use all of `--start-timeout`.
+const CHECK_MARGIN_S: u32 = 5;
 /// Failures expire soon, and a usual preference must not then return the service to a broken node.
 const STICKINESS: u32 = 100;
 
@@ -28,7 +31,9 @@ pub fn define(
 ) -> Result<Element> {
     let objects = cib.child("configuration").into_iter().flat_map(Element::descendants);
     let ids: BTreeSet<String> = objects.filter_map(Element::id).map(Into::into).collect();
-    if !(1..=NAME_MAX).contains(&name.len()) || !name.is_ascii() || sanitized_id(name) != name {
+    let is_id =
+        name.is_ascii() && sanitized_id(name) == name && !name.starts_with(char::is_numeric);
+    if !(1..=NAME_MAX).contains(&name.len()) || !is_id {
         let detail = "A name begins with a letter, and has up to 64 letters, digits or -_.";
         return Err(Error::invalid("/name", detail));
     }
@@ -43,14 +48,19 @@ pub fn define(
     };
     let (old, is_new) = (Parts::within(&group), group.is_leaf());
     let members = group.children_named("primitive").cloned().collect();
-    let mut editor = Editor { name, limits, ids, members };
+    let mut editor = Editor { name, old: &old, parts, limits, ids, members };
     for kind in [Kind::Mount, Kind::Address, Kind::Unit, Kind::Check] {
         require_unused(cib, name, kind, (old.of_kind(kind), parts.of_kind(kind)))?;
         editor.replace(kind, old.of_kind(kind), parts.of_kind(kind));
     }
-    editor.connect_check(&old, parts);
-    editor.set_readiness(parts);
+    editor.connect_check();
+    editor.set_readiness();
+    editor.update_timeouts();
+    editor.record_timeouts();
     let gets_check = old.check.is_none() && parts.check.is_some();
+    if old.check.is_some() && parts.check.is_some() && old.start_s() != parts.start_s() {
+        update_expiry(&mut group, cib, editor.first_answer_s());
+    }
     if is_new || gets_check {
         set_recovery(&mut group, cib, gets_check.then(|| editor.first_answer_s()));
     }
@@ -92,15 +102,32 @@ fn require_unused(
     Ok(())
 }
 
+/// After all nodes have tried, the cluster then rests for about as long as one attempt takes.
+fn expiry(cib: &Element, first_answer_s: u32) -> String {
+    let nodes = u32::try_from(admin::nodes::all(cib).len()).unwrap_or(u32::MAX);
+    format!("{}s", first_answer_s.saturating_mul(nodes.max(2)))
+}
+
+/// Lets `failure-timeout` follow the check's start timeout, unless an administrator has changed it.
+fn update_expiry(group: &mut Element, cib: &Element, first_answer_s: u32) {
+    let check = primitives(group).find(|it| Kind::of(it) == Some(Kind::Check));
+    let old_ms = check.and_then(|it| base::interval::parse_ms(timeout_of(it, "start")?).ok());
+    if get(group, META, "failure-timeout") == old_ms.map(|it| expiry(cib, it / 1000)).as_deref() {
+        put(group, META, "failure-timeout", Some(&expiry(cib, first_answer_s)));
+    }
+}
+
+pub(super) fn timeout_of<'a>(member: &'a Element, task: &str) -> Option<&'a str> {
+    member.child("operations")?.children().find(|it| it.get("name") == Some(task))?.get("timeout")
+}
+
 /// Adds the settings that neither the group nor the defaults have.
 fn set_recovery(group: &mut Element, cib: &Element, first_answer_s: Option<u32>) {
     const USUAL_EXPIRY: &str = "15min";
     let default = |name| get(cib.at(&["configuration", "rsc_defaults"])?, META, name);
     let is_loose = default("resource-stickiness")
         .is_none_or(|it| it.parse().is_ok_and(|it: u32| it < STICKINESS));
-    // After all nodes have tried, the cluster then rests for about as long as one attempt takes.
-    let nodes = u32::try_from(admin::nodes::all(cib).len()).unwrap_or(u32::MAX);
-    let expiry = first_answer_s.map(|it| format!("{}s", it.saturating_mul(nodes.max(2))));
+    let expiry = first_answer_s.map(|it| expiry(cib, it));
     for (name, value) in [
         ("resource-stickiness", is_loose.then(|| STICKINESS.to_string())),
         ("migration-threshold", default("migration-threshold").is_none().then(|| "3".into())),
@@ -117,6 +144,8 @@ fn set_recovery(group: &mut Element, cib: &Element, first_answer_s: Option<u32>)
 
 struct Editor<'a> {
     name: &'a str,
+    old: &'a Parts,
+    parts: &'a Parts,
     limits: &'a BTreeMap<String, UnitLimits>,
     /// Those in use.
     ids: BTreeSet<String>,
@@ -161,15 +190,69 @@ impl Editor<'_> {
         self.members.extend(wanted.chain(members[end..].iter().cloned()));
     }
 
+    /// The check's start timeout.
     fn first_answer_s(&self) -> u32 {
-        self.limits.values().filter_map(|it| it.own_start_s).fold(FIRST_ANSWER_S, u32::max)
+        // The active node reports the former `--start-timeout` as its unit's own.
+        let own = self.limits.values().filter_map(|it| it.own_start_s);
+        let usual = own.filter(|it| Some(*it) != self.old.start_s()).fold(FIRST_ANSWER_S, u32::max);
+        self.parts.start_s().map_or(usual, |it| it + CHECK_MARGIN_S)
+    }
+
+    /// The cluster's timeouts for the start and the stop of a unit. systemd enforces the service's
+    /// own. These stay above systemd's usual ones too, which apply to the units that stop with it.
+    fn unit_timeouts_s(&self, unit: &str) -> (u32, u32) {
+        let UnitLimits { start_s, stop_s, .. } = self.limits.get(unit).copied().unwrap_or_default();
+        let start_s = start_s.max(self.parts.start_s().unwrap_or(0));
+        let stop_s = stop_s.max(self.parts.stop_s().unwrap_or(0));
+        // systemd applies its limit to ExecStop, to the signal, and to ExecStopPost.
+        (start_s.saturating_add(20), stop_s.saturating_mul(3).saturating_add(20))
+    }
+
+    /// Gives the members that exist a changed start or stop timeout.
+    fn update_timeouts(&mut self) {
+        let (old, parts) = (self.old, self.parts);
+        let mut changes = Vec::new();
+        for unit in &parts.units {
+            let (at, (start_s, stop_s)) =
+                (self.position(Kind::Unit, unit), self.unit_timeouts_s(unit));
+            if old.start_s() != parts.start_s() {
+                changes.extend([(at, "start", start_s), (at, "monitor", start_s)]);
+            }
+            if old.stop_s() != parts.stop_s() {
+                changes.push((at, "stop", stop_s));
+            }
+        }
+        if let Some(check) = parts.check.as_ref().filter(|_| old.start_s() != parts.start_s()) {
+            changes.push((self.position(Kind::Check, check), "start", self.first_answer_s()));
+        }
+        for (at, task, timeout_s) in changes {
+            at.into_iter().for_each(|at| set_timeout(&mut self.members[at], task, timeout_s));
+        }
+    }
+
+    /// Stores the timeouts as they were typed. The executor passes those of a unit on to systemd, and
+    /// receives only the meta attributes of an operation.
+    fn record_timeouts(&mut self) {
+        let (start, stop) =
+            (self.parts.start_timeout.as_deref(), self.parts.stop_timeout.as_deref());
+        for member in &mut self.members {
+            let settings: &[_] = match Kind::of(member) {
+                Some(Kind::Unit) => &[
+                    ("start", START_TIMEOUT, start),
+                    ("start", STOP_TIMEOUT, stop),
+                    ("stop", STOP_TIMEOUT, stop),
+                ],
+                Some(Kind::Check) => &[("start", START_TIMEOUT, start)],
+                _ => &[],
+            };
+            for (task, name, value) in settings {
+                operations(member, task).for_each(|op| put(op, META, name, *value));
+            }
+        }
     }
 
     fn create(&mut self, kind: Kind, part: &str) -> Element {
-        let UnitLimits { start_s, stop_s, .. } = self.limits.get(part).copied().unwrap_or_default();
-        // systemd applies its limit to ExecStop, to the signal, and to ExecStopPost.
-        let (start_s, stop_s) =
-            (start_s.saturating_add(20), stop_s.saturating_mul(3).saturating_add(20));
+        let (start_s, stop_s) = self.unit_timeouts_s(part);
         let (suffix, provider, agent, [start, stop, monitor, interval]) = match kind {
             Kind::Mount => ("files", Some("heartbeat"), "Filesystem", [120, 120, 40, 20]),
             Kind::Address => ("ip", Some("quorate"), "IPaddr", [20, 20, 20, 10]),
@@ -196,7 +279,8 @@ impl Editor<'_> {
     }
 
     /// Lets the check ask the first address, and restart the first unit with all that follow it.
-    fn connect_check(&mut self, old: &Parts, parts: &Parts) {
+    fn connect_check(&mut self) {
+        let (old, parts) = (self.old, self.parts);
         let unit = parts.units.first().and_then(|it| self.position(Kind::Unit, it));
         let unit = unit.and_then(|at| self.members[at].id()).map(str::to_owned);
         let Some(text) = &parts.check else { return };
@@ -204,6 +288,11 @@ impl Editor<'_> {
         if old.check.is_none() || old.units.first() != parts.units.first() {
             put(&mut self.members[at], META, "container", unit.as_deref());
         }
+        if old.check.is_none() || old.units != parts.units {
+            let units = Some(parts.units.join(" ")).filter(|it| !it.is_empty());
+            put(&mut self.members[at], PARAMS, "units", units.as_deref());
+        }
+        put(&mut self.members[at], PARAMS, "accept_status", parts.accept_status.as_deref());
         if old.check != parts.check || old.addresses.first() != parts.addresses.first() {
             let address = parts.addresses.first().filter(|_| leaves_address_open(text));
             let address = address.and_then(|it| address_in(it)).map(|it| it.to_string());
@@ -211,7 +300,8 @@ impl Editor<'_> {
         }
     }
 
-    fn set_readiness(&mut self, parts: &Parts) {
+    fn set_readiness(&mut self) {
+        let parts = self.parts;
         let now = Parts::within(
             &self.members.iter().cloned().fold(Element::new("group"), Element::with_child),
         );
@@ -237,7 +327,8 @@ impl Editor<'_> {
 
 /// Whether the check is a URL whose host is missing, or only names the site.
 fn leaves_address_open(check: &str) -> bool {
-    let host = check.split_once("://").and_then(|it| it.1.split([':', '/', '?']).next());
+    let authority = check.split_once("://").and_then(|it| it.1.split(['/', '?']).next());
+    let host = authority.and_then(|it| it.rsplit('@').next()?.split(':').next());
     let is_fixed = |it: &str| it == "localhost" || it.starts_with('[') || address_in(it).is_some();
     is_url(check) && !host.is_some_and(is_fixed)
 }
@@ -260,6 +351,20 @@ fn set_params(member: &mut Element, kind: Kind, part: &str) {
         _ => Vec::new(),
     };
     values.into_iter().for_each(|(name, value)| put(member, PARAMS, name, value));
+}
+
+/// Adds the operation if it is missing, unless it is a monitor.
+fn set_timeout(member: &mut Element, task: &str, timeout_s: u32) {
+    let new = operation(member.id().unwrap_or_default(), task, 0, timeout_s);
+    if task != "monitor" && operations(member, task).next().is_none() {
+        member.child_or_new("operations").push(new);
+    }
+    operations(member, task).for_each(|op| op.set("timeout", format!("{timeout_s}s")));
+}
+
+fn operations<'a>(member: &'a mut Element, task: &'a str) -> impl Iterator<Item = &'a mut Element> {
+    let all = member.children_mut().filter(|it| it.name() == "operations");
+    all.flat_map(Element::children_mut).filter(move |it| it.get("name") == Some(task))
 }
 
 fn operation(resource: &str, name: &str, interval_s: u32, timeout_s: u32) -> Element {

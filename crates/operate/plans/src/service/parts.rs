@@ -1,7 +1,7 @@
 //! The parts of a service, as an administrator types them and as its group has them.
 
-use agents::builtin::{self, HEALTH_CHECK, Params, address_in};
-use agents::systemd::{agent_name, unit_name};
+use agents::builtin::{self, HEALTH_CHECK, Params, Statuses, address_in};
+use agents::systemd::{START_TIMEOUT, STOP_TIMEOUT, agent_name, unit_name};
 use base::secrets::{has_mask, is_mask_of};
 use cib::document::primitives;
 use serde::{Deserialize, Serialize};
@@ -9,11 +9,12 @@ use xml::Element;
 
 use crate::Op;
 use crate::error::{Error, Result};
-use crate::pairs::{self, PARAMS};
+use crate::pairs::{self, META, PARAMS};
 
 /// These limits keep the question to the nodes small.
 const ITEMS_MAX: usize = 32;
 const BYTES_MAX: usize = 1024;
+const TIMEOUT_MAX_S: u32 = 86_400;
 /// The cluster needs these on every node.
 const OWN_UNITS: [&str; 9] = [
     "corosync",
@@ -128,6 +129,16 @@ pub(super) fn is_url(check: &str) -> bool {
     })
 }
 
+fn is_page(check: &str) -> bool {
+    let scheme = check.split_once("://").map(|it| it.0.to_ascii_lowercase());
+    matches!(scheme.as_deref(), Some("http" | "https"))
+}
+
+fn seconds(time: &str) -> Option<u32> {
+    let ms = u32::try_from(base::interval::parse_span(time)?.as_millis()).ok()?;
+    Some(ms.div_ceil(1000)).filter(|it| (1..=TIMEOUT_MAX_S).contains(it))
+}
+
 pub fn group_of<'a>(cib: &'a Element, name: &str) -> Option<&'a Element> {
     cib.at(&["configuration", "resources"])?.child_with_id("group", name)
 }
@@ -166,6 +177,13 @@ impl Parts {
             members.filter_map(move |it| kind.text(it))
         };
         let setting = |name| pairs::get(primitives(resource).find_map(readiness_of)?, PARAMS, name);
+        let timeout = |name| {
+            let all = primitives(resource).filter_map(|it| it.child("operations"));
+            all.flat_map(Element::children)
+                .find_map(|it| pairs::get(it, META, name))
+                .map(Into::into)
+        };
+        let check = primitives(resource).find(|it| Kind::of(it) == Some(Kind::Check));
         Parts {
             units: all(Kind::Unit).collect(),
             addresses: all(Kind::Address).collect(),
@@ -173,8 +191,55 @@ impl Parts {
             check: all(Kind::Check).next(),
             ready_command: setting("command").map(Into::into),
             files: setting("files").map(files_in).unwrap_or_default(),
-            ..Parts::default()
+            start_timeout: timeout(START_TIMEOUT),
+            stop_timeout: timeout(STOP_TIMEOUT),
+            accept_status: check
+                .and_then(|it| pairs::get(it, PARAMS, "accept_status"))
+                .map(Into::into),
         }
+    }
+
+    /// The start timeout in seconds, if one is set.
+    pub fn start_s(&self) -> Option<u32> {
+        seconds(self.start_timeout.as_deref()?)
+    }
+
+    /// The stop timeout in seconds, if one is set.
+    pub fn stop_s(&self) -> Option<u32> {
+        seconds(self.stop_timeout.as_deref()?)
+    }
+
+    /// By how many seconds the timeouts can prolong a stop and a start of the service.
+    pub fn extra_time_s(&self) -> u32 {
+        let count = u32::try_from(self.units.len()).unwrap_or(u32::MAX).saturating_add(1);
+        (self.start_s().unwrap_or(0) + self.stop_s().unwrap_or(0)).saturating_mul(count)
+    }
+
+    /// Drops the settings that no part uses.
+    #[must_use]
+    pub fn without_unused(self) -> Parts {
+        let has_unit = self.units.iter().any(|it| !it.trim().is_empty());
+        let check = self.check.as_deref().map(str::trim).unwrap_or_default();
+        Parts {
+            start_timeout: self.start_timeout.filter(|_| has_unit || !check.is_empty()),
+            stop_timeout: self.stop_timeout.filter(|_| has_unit),
+            accept_status: self.accept_status.filter(|_| is_page(check)),
+            ..self
+        }
+    }
+
+    fn require_use_of_settings(&self) -> Result<()> {
+        let used = self.clone().without_unused();
+        let (field, detail) = if used.start_timeout != self.start_timeout {
+            ("/start_timeout", "A start timeout needs a unit or a check.")
+        } else if used.stop_timeout != self.stop_timeout {
+            ("/stop_timeout", "A stop timeout needs a unit.")
+        } else if used.accept_status != self.accept_status {
+            ("/accept_status", "Accepted statuses need a check with http:// or https://.")
+        } else {
+            return Ok(());
+        };
+        Err(Error::invalid(field, detail))
     }
 
     pub fn operation(self, name: &str) -> Op {
@@ -204,7 +269,7 @@ impl Parts {
     }
 
     /// Each option of `quorate service add`, with its values.
-    pub fn by_option(&self) -> [(&'static str, &[String]); 6] {
+    pub fn by_option(&self) -> [(&'static str, &[String]); 9] {
         [
             ("--unit", &self.units),
             ("--address", &self.addresses),
@@ -212,6 +277,9 @@ impl Parts {
             ("--check", self.check.as_slice()),
             ("--ready-command", self.ready_command.as_slice()),
             ("--files", &self.files),
+            ("--start-timeout", self.start_timeout.as_slice()),
+            ("--stop-timeout", self.stop_timeout.as_slice()),
+            ("--accept-status", self.accept_status.as_slice()),
         ]
     }
 
@@ -262,13 +330,15 @@ impl Parts {
             check: each("check", self.check, check)?.pop(),
             ready_command: each("ready_command", self.ready_command, |it| Ok(it.into()))?.pop(),
             files: each("files", self.files, file)?,
-            ..self
+            start_timeout: each("start_timeout", self.start_timeout, timeout)?.pop(),
+            stop_timeout: each("stop_timeout", self.stop_timeout, timeout)?.pop(),
+            accept_status: each("accept_status", self.accept_status, statuses)?.pop(),
         };
         if parts.units.is_empty() && parts.addresses.is_empty() && parts.mount.is_none() {
             let detail = "A service needs a unit, an address or a file system.";
             return Err(Error::invalid("/units", detail));
         }
-        Ok(parts)
+        parts.require_use_of_settings().map(|()| parts)
     }
 }
 
@@ -302,6 +372,10 @@ fn unit(text: &str) -> Parsed {
         Some(name) if OWN_UNITS.contains(&&*name) => Err(format!(
             "The cluster needs {name} on every node, so it cannot be part of a service."
         )),
+        Some(_) if unit_name(text).rsplit_once('.').is_some_and(|it| it.0.ends_with('@')) => {
+            let example = text.replacen('@', "@NAME", 1);
+            Err(format!("`{text}` is a template. Name one of its instances, as in {example}."))
+        }
         Some(name) => Ok(name),
         None => Err(format!(
             "`{text}` is not the name of one service, timer, socket, path or mount unit, such as \
@@ -320,7 +394,26 @@ fn validated(agent: &str, name: &str, text: &str) -> Parsed {
     }
 }
 
+fn timeout(text: &str) -> Parsed {
+    seconds(text).map(|it| format!("{it}s")).ok_or_else(|| {
+        format!("`{text}` is not a valid timeout. Use a time from 1s to 24h, such as 90s or 5min.")
+    })
+}
+
+fn statuses(text: &str) -> Parsed {
+    Statuses::parse(text)
+        .map(|it| it.to_string())
+        .ok_or_else(|| format!("`{text}` is not a valid list of {}.", Statuses::EXPECTED))
+}
+
 fn check(text: &str) -> Parsed {
+    let port = text.split('/').next().unwrap_or_default();
+    if port.parse::<u16>().is_ok() {
+        return Err(format!(
+            "The check `{text}` is neither a URL nor a command. For a page, write http://:{text}. \
+             For only the port, write tcp://:{port}."
+        ));
+    }
     validated(HEALTH_CHECK, if is_url(text) { "url" } else { "command" }, text)
 }
 
