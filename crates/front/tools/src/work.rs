@@ -11,8 +11,9 @@ mod secrets_file;
 pub mod service;
 mod turn;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::IsTerminal;
+use std::time::{Duration, Instant};
 
 use admin::source::{CibLocation, OpenMode};
 use base::CrmExit;
@@ -86,7 +87,7 @@ fn read_cib(location: &CibLocation) -> Result<Element, Fail> {
 
 fn await_join(location: &CibLocation, console: &mut Console) -> Result<(), Fail> {
     /// Longer than the DC waits for a node.
-    const LIMIT: std::time::Duration = std::time::Duration::from_secs(600);
+    const LIMIT: Duration = Duration::from_secs(600);
     Ok(plans::jobs::await_join(location, LIMIT, &mut |what| console.waiting(what))?)
 }
 
@@ -113,11 +114,35 @@ fn seconds(parsed: &Parsed, option: &str, default: u32) -> Result<u32, Fail> {
 pub(crate) struct Console {
     is_silent: bool,
     waits_for: String,
+    few_waits: Option<FewWaits>,
+}
+
+/// Prints each wait only once, and only if it lasts for `least`.
+struct FewWaits {
+    least: Duration,
+    since: Instant,
+    shown: BTreeSet<String>,
+}
+
+impl FewWaits {
+    fn shows(&mut self, what: &str, is_new: bool, now: Instant) -> bool {
+        if is_new {
+            self.since = now;
+        }
+        now - self.since >= self.least && self.shown.insert(what.to_owned())
+    }
 }
 
 impl Console {
     pub(crate) fn new(parsed: &Parsed) -> Console {
-        Console { is_silent: parsed.has("json"), waits_for: String::new() }
+        Console { is_silent: parsed.has("json"), waits_for: String::new(), few_waits: None }
+    }
+
+    /// For work with many short steps. A script's log needs only those that took long.
+    fn with_few_waits(self) -> Console {
+        let least = Duration::from_secs(if std::io::stdout().is_terminal() { 0 } else { 5 });
+        let few_waits = Some(FewWaits { least, since: Instant::now(), shown: BTreeSet::new() });
+        Console { few_waits, ..self }
     }
 
     pub(crate) fn line(&self, text: &str) {
@@ -128,9 +153,10 @@ impl Console {
 
     /// Prints what the command waits for, if that is new.
     fn waiting(&mut self, what: &str) {
-        if self.waits_for != what {
+        let is_new = self.waits_for != what;
+        what.clone_into(&mut self.waits_for);
+        if self.few_waits.as_mut().map_or(is_new, |it| it.shows(what, is_new, Instant::now())) {
             self.line(&format!("Waiting for {what}"));
-            what.clone_into(&mut self.waits_for);
         }
     }
 
@@ -183,4 +209,20 @@ fn confirm(question: &str) -> Result<(), Fail> {
     let is_yes = std::io::stdin().read_line(&mut answer).is_ok()
         && matches!(answer.trim().to_lowercase().as_str(), "y" | "yes");
     is_yes.then_some(()).ok_or_else(|| failed("nothing was changed"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_long_wait_is_shown_and_only_once() {
+        let (least, since) = (Duration::from_secs(5), Instant::now());
+        let mut waits = FewWaits { least, since, shown: BTreeSet::new() };
+        let steps =
+            [("a", true, 0), ("b", true, 4), ("b", false, 8), ("b", false, 9), ("b", false, 20)];
+        let shown = steps
+            .map(|(what, is_new, s)| waits.shows(what, is_new, since + Duration::from_secs(s)));
+        assert_eq!(shown, [false, false, false, true, false]);
+    }
 }

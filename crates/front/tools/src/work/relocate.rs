@@ -1,10 +1,12 @@
 //! `quorate move`: moves a resource, and leaves no constraint.
 
+use admin::review::Force;
 use admin::source::CibLocation;
 use cli::{Command, flag, operand};
 use plans::comparison::Reader;
+use plans::jobs::Watch;
 use plans::jobs::relocation::Relocation;
-use plans::{ClusterSnapshot, Local, Op, Plan};
+use plans::{ClusterSnapshot, Local, Op, Plan, Proposal};
 use status::jobs::Job;
 use status::model::{Location, Resource, ResourceRole, ResourceState};
 
@@ -29,7 +31,7 @@ pub fn command() -> Command {
         ])
 }
 
-fn has_arrived(resource: &Resource, node: &str) -> bool {
+pub(super) fn has_arrived(resource: &Resource, node: &str) -> bool {
     let all = resource.instances.iter();
     let moving = all.filter(|it| !resource.promotable || it.role == ResourceRole::Promoted);
     resource.next.is_empty()
@@ -40,7 +42,6 @@ pub fn main(location: &CibLocation, args: &[String]) -> i32 {
     super::run(command(), args, |parsed| {
         let (mut console, host) = (Console::new(parsed), Local(location.clone()));
         let resource = parsed.rest.first().cloned().unwrap_or_default();
-        let op = Op::Relocate { resource: resource.clone(), to: parsed.rest.get(1).cloned() };
         let is_plan = parsed.has("plan") || parsed.has("check");
         if !is_plan {
             super::await_join(location, &mut console)?;
@@ -53,19 +54,8 @@ pub fn main(location: &CibLocation, args: &[String]) -> i32 {
             return Ok(0);
         }
         let proposal =
-            plans::propose(&host, &snapshot.cib, vec![op], parsed.has("force").into(), &|| false)?;
+            propose(&host, &snapshot, &resource, parsed.rest.get(1), parsed.has("force").into())?;
         let plan = &proposal.plan;
-        // Not even a forced move may stop the resource that it moves.
-        let element =
-            snapshot.cib.at(&["configuration", "resources"]).and_then(|it| it.find_id(&resource));
-        let is_own =
-            |id: &str| id == resource || element.is_some_and(|it| it.find_id(id).is_some());
-        let stopped = plan.in_the_end.iter().filter(|it| it.to.is_empty() && is_own(&it.resource));
-        let stopped = stopped.map(|it| format!("{} would stop.", it.resource));
-        let reasons: Vec<String> = plan.unmet.iter().cloned().chain(stopped).collect();
-        if !reasons.is_empty() {
-            return Err(failed(format!("nothing was changed. {}", reasons.join("\n"))));
-        }
         console.plan(plan);
         if is_plan {
             return Ok(0);
@@ -78,16 +68,57 @@ pub fn main(location: &CibLocation, args: &[String]) -> i32 {
     })
 }
 
+/// Refuses a move that would not succeed.
+pub(super) fn propose(
+    host: &Local,
+    snapshot: &ClusterSnapshot,
+    resource: &str,
+    to: Option<&String>,
+    force: Force,
+) -> Result<Proposal, Fail> {
+    let op = Op::Relocate { resource: resource.into(), to: to.cloned() };
+    let proposal = plans::propose(host, &snapshot.cib, vec![op], force, &|| false)?;
+    let plan = &proposal.plan;
+    // Not even a forced move may stop the resource that it moves.
+    let element =
+        snapshot.cib.at(&["configuration", "resources"]).and_then(|it| it.find_id(resource));
+    let is_own = |id: &str| id == resource || element.is_some_and(|it| it.find_id(id).is_some());
+    let stopped = plan.in_the_end.iter().filter(|it| it.to.is_empty() && is_own(&it.resource));
+    let stopped = stopped.map(|it| format!("{} would stop.", it.resource));
+    let reasons: Vec<String> = plan.unmet.iter().cloned().chain(stopped).collect();
+    if !reasons.is_empty() {
+        return Err(failed(format!("nothing was changed. {}", reasons.join("\n"))));
+    }
+    Ok(proposal)
+}
+
 fn follow(location: &CibLocation, plan: &Plan, console: &mut Console) -> Result<(), Fail> {
+    let mut problems = Vec::new();
+    for arrival in arrivals(&await_end(location, console)?.snapshot, plan) {
+        match arrival {
+            Ok(text) => console.line(&text),
+            Err(text) => problems.push(text),
+        }
+    }
+    if problems.is_empty() { Ok(()) } else { Err(failed(problems.join("\n"))) }
+}
+
+/// Carries out the job of a committed move, and waits until the cluster is idle.
+pub(super) fn await_end(location: &CibLocation, console: &mut Console) -> Result<Watch, Fail> {
     let mut watch = super::watch(location)?;
     while let Some(job) = Relocation::of(&watch.snapshot.cib)? {
         watch.perform(job.next(&watch.snapshot), &mut |what| console.waiting(what))?;
         watch.update()?;
     }
     watch.until_idle(AFTERWARDS_S, &mut |what| console.waiting(what))?;
-    let mut problems = Vec::new();
+    Ok(watch)
+}
+
+/// For each resource that the plan moves, a sentence: where it has arrived, or why it has not.
+pub(super) fn arrivals(snapshot: &ClusterSnapshot, plan: &Plan) -> Vec<Result<String, String>> {
+    let mut all = Vec::new();
     for outcome in &plan.in_the_end {
-        let Some(service) = watch.snapshot.model.resource(&outcome.resource) else { continue };
+        let Some(service) = snapshot.model.resource(&outcome.resource) else { continue };
         let is_reached = |to: &Location| {
             let is_promoted = |role| role == ResourceRole::Promoted;
             (service.instances.iter())
@@ -97,14 +128,14 @@ fn follow(location: &CibLocation, plan: &Plan, console: &mut Console) -> Result<
         let Some(place) = promoted.or(outcome.to.first()) else { continue };
         let verb = if promoted.is_some() { "is promoted" } else { "runs" };
         match promoted.into_iter().chain(&outcome.to).find(|to| !is_reached(to)) {
-            None => console.line(&format!("{} {verb} on {}.", service.id, place.node)),
+            None => all.push(Ok(format!("{} {verb} on {}.", service.id, place.node))),
             Some(to) => {
-                let why = watch.snapshot.explain(service).why;
+                let why = snapshot.explain(service).why;
                 let is_promotion = to.role == ResourceRole::Promoted;
                 let what = if is_promotion { "is not promoted" } else { "has not arrived" };
-                problems.push(format!("{} {what} on {}. {why}", service.id, to.node));
+                all.push(Err(format!("{} {what} on {}. {why}", service.id, to.node)));
             }
         }
     }
-    if problems.is_empty() { Ok(()) } else { Err(failed(problems.join("\n"))) }
+    all
 }

@@ -1,17 +1,21 @@
-//! `quorate service`: adds, changes and tests a service.
+//! `quorate service`: adds, operates, changes and tests a service.
 
 mod change;
 mod downtime;
 mod list;
+mod logs;
+mod reload;
 mod report;
 mod test;
+mod verbs;
+mod work;
 
 use admin::source::CibLocation;
 use cli::{Arg, Command, Parsed, flag, operand, value};
 
 use crate::output::Fail;
 
-fn parts() -> [Arg; 7] {
+fn parts() -> [Arg; 10] {
     [
         value(
             "unit",
@@ -39,6 +43,19 @@ fn parts() -> [Arg; 7] {
             "succeeds on a node that could take over, such as 'nginx -t'",
         ),
         value("files", ' ', "PATH", "a file or folder that must be equal on all nodes; repeatable"),
+        value(
+            "start-timeout",
+            ' ',
+            "TIME",
+            "how long each unit may need to start, and the check to pass",
+        ),
+        value("stop-timeout", ' ', "TIME", "how long each unit may need to stop"),
+        value(
+            "accept-status",
+            ' ',
+            "LIST",
+            "the HTTP statuses with which the check passes, such as 401 (default 200-399)",
+        ),
         flag("force", ' ', "continue although a node is not ready or does not answer"),
     ]
 }
@@ -61,14 +78,36 @@ pub fn command() -> Command {
         value("timeout", ' ', "TIME", "the limit for each step (default 10min)"),
         flag("force", ' ', "try nodes that are not ready, and leave out those that are away"),
     ];
+    let force = |about| [flag("force", ' ', about)];
+    let of_move = [
+        operand("NODE", "its new node (default: the best other one)"),
+        flag("force", ' ', "move it although the node is not ready, or another service would stop"),
+    ];
+    let of_logs = [
+        operand("NAME", "the service").required(true),
+        value(
+            "lines",
+            'n',
+            "COUNT",
+            "show the last COUNT lines, at most 1000 (default 50, with --since 1000)",
+        ),
+        value("since", 's', "TIME", "show lines from TIME on, such as 13:05 or -10M"),
+        cli::json(),
+    ];
     cli::command("service", "make a service highly available, and test its failover")
         .before_help("A service is an ordinary group of resources, so `crm` and `quorate export` work on it.")
         .subcommands([
             changing("add", "ask every node, start the service, and undo all if that fails", &parts()),
             changing("set", "replace the named parts; an empty value removes one", &parts()),
             cli::command("list", "show the services and their parts").arg(cli::json()),
+            changing("start", "start a stopped service", &force("continue although it would not start, or another service would stop")),
+            changing("stop", "stop the service, and keep it stopped", &force("continue although another service would stop")),
+            changing("restart", "stop the service, and start it again", &force("continue although another service would stop")),
+            changing("move", "move the service to another node", &of_move),
+            changing("retry", "forget the service's failures, so that all nodes may run it again", &force("continue although another service would stop")),
+            cli::command("logs", "show what the service's units have logged on all nodes").args(of_logs),
             changing("remove", "stop the service, and delete it", &[]),
-            changing("reload", "let the service's units read their configuration again", &[flag("force", ' ', "reload although the active node is not ready")]),
+            changing("reload", "let the service's units read their configuration again; `push` also copies it to all nodes", &force("reload although the active node is not ready")),
             changing("test", "run the service on each node, and report its downtime", &of_test),
         ])
         .after_help("Example: quorate service add web --unit nginx --address 10.0.0.100/24 --check http://:80/")
@@ -82,7 +121,17 @@ pub fn main(location: &CibLocation, args: &[String]) -> i32 {
         match verb {
             "list" => list::run(location, parsed),
             "test" => test::run(location, parsed, name),
-            _ => change::run(location, parsed, verb, name),
+            "logs" => logs::run(location, parsed, name),
+            _ => work::run(location, parsed, name, |work| match verb {
+                "start" => work.start(),
+                "stop" => work.stop(),
+                "restart" => work.restart(),
+                "move" => work.relocate(parsed.rest.get(2)),
+                "retry" => work.retry(),
+                "reload" => work.reload(),
+                "remove" => work.remove(),
+                _ => work.define(verb == "set"),
+            }),
         }
     })
 }
@@ -97,7 +146,9 @@ fn require_own_options(verb: &str, parsed: &Parsed) -> Result<(), Fail> {
             it.typed
         )));
     }
-    match ["mount", "check", "ready-command"].into_iter().find(|it| parsed.count(it) > 1) {
+    let single =
+        ["mount", "check", "ready-command", "start-timeout", "stop-timeout", "accept-status"];
+    match single.into_iter().find(|it| parsed.count(it) > 1) {
         Some(name) => Err(Fail::usage(format!("a service has only one --{name}"))),
         None => Ok(()),
     }

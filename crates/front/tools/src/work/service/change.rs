@@ -1,86 +1,16 @@
-//! `quorate service add`, `set`, `remove` and `reload`.
+//! `quorate service add`, `set` and `remove`.
 
-use admin::readiness::Scope;
-use admin::review::Force;
-use admin::source::CibLocation;
 use cli::Parsed;
-use plans::commit::Written;
-use plans::comparison::Reader;
 use plans::jobs::Watch;
-use plans::jobs::failover_test::active_node;
 use plans::jobs::trial::{self, TrialOutcome};
-use plans::jobs::unit_tasks::{self, Action, Task, UnitTasks};
+use plans::jobs::unit_tasks::{self, Task};
 use plans::service::Parts;
-use plans::{ChangeNumber, ClusterSnapshot, Host, Local, NotRunning, Op, Plan, Proposal};
-use serde::Serialize;
-use status::model::{NodeReadiness, ReadyState, Resource, Time};
+use plans::{ClusterSnapshot, NotRunning, Op, Plan, Proposal};
 
 use super::list::options;
-use crate::output::{Fail, print_best_effort};
-use crate::overview::current_model;
-use crate::work::{Console, await_join, confirm, failed, read_cib, watch};
-
-const SLOW_START: &str =
-    "If the application only needs longer to start, set TimeoutStartSec in its unit.";
-/// A check's interval and timeout, as `add` sets them.
-const CHECK_S: i64 = 15;
-
-#[derive(Clone, Copy, Default, PartialEq, Serialize)]
-#[serde(rename_all = "snake_case")]
-enum End {
-    Unchanged,
-    Planned,
-    Applied,
-    Reverted,
-    #[default]
-    Error,
-}
-
-#[derive(Default, Serialize)]
-struct Report {
-    result: End,
-    changed: bool,
-    change: Option<ChangeNumber>,
-    nodes: Vec<NodeReadiness>,
-    plan: Option<Plan>,
-    failures: Vec<String>,
-    differences: Vec<String>,
-    error: Option<String>,
-}
-
-struct Work<'a> {
-    host: Local,
-    parsed: &'a Parsed,
-    name: &'a str,
-    console: Console,
-    report: Report,
-    /// Set by the commit.
-    reader: Option<Reader>,
-}
-
-pub(super) fn run(
-    location: &CibLocation,
-    parsed: &Parsed,
-    verb: &str,
-    name: &str,
-) -> Result<i32, Fail> {
-    let (host, console) = (Local(location.clone()), Console::new(parsed));
-    let mut work = Work { host, parsed, name, console, report: Report::default(), reader: None };
-    let result = await_join(location, &mut work.console).and_then(|()| match verb {
-        "remove" => work.remove(),
-        "reload" => work.reload(),
-        _ => work.define(verb == "set"),
-    });
-    let result = work.conclude(result);
-    match &result {
-        Ok(end) => work.report.result = *end,
-        Err(fail) => work.report.error = Some(fail.message.clone()),
-    }
-    if parsed.has("json") {
-        print_best_effort(&format!("{}\n", serde_json::json!(work.report)));
-    }
-    result.map(|_| 0)
-}
+use super::work::{End, Work};
+use crate::output::Fail;
+use crate::work::{failed, read_cib, watch};
 
 /// `old`, with the parts that the options name.
 fn parts(parsed: &Parsed, old: Parts) -> Parts {
@@ -88,14 +18,42 @@ fn parts(parsed: &Parsed, old: Parts) -> Parts {
         if parsed.has(name) { parsed.values(name).map(Into::into).collect() } else { old }
     };
     let one = |name, old| parsed.value(name).map(Into::into).or(old);
-    Parts {
+    let new = Parts {
         units: all("unit", old.units),
         addresses: all("address", old.addresses),
         mount: one("mount", old.mount),
         check: one("check", old.check),
         ready_command: one("ready-command", old.ready_command),
         files: all("files", old.files),
-        ..old
+        start_timeout: old.start_timeout,
+        stop_timeout: old.stop_timeout,
+        accept_status: old.accept_status,
+    };
+    // A setting is removed with the last part that uses it.
+    let new = new.without_unused();
+    Parts {
+        start_timeout: one("start-timeout", new.start_timeout),
+        stop_timeout: one("stop-timeout", new.stop_timeout),
+        accept_status: one("accept-status", new.accept_status),
+        ..new
+    }
+}
+
+/// The option that may help, if the reason of a failed start shows that.
+fn hint(why: &str) -> Option<String> {
+    // A unit's log may contain any of these words.
+    let why = agents::exit_status::split_last_lines(why).0;
+    let status = why.split_once("replied with status ").and_then(|it| it.1.get(..3));
+    let is_late = ["Connection refused", "no reply within", "timed out", "result timeout"];
+    match status {
+        Some(status @ ("401" | "403")) => {
+            Some(format!("If that reply shows that it works, add --accept-status {status}."))
+        }
+        Some("503") => Some("If it replies so while it starts, raise --start-timeout.".into()),
+        None if is_late.iter().any(|it| why.contains(it)) => {
+            Some("It was not ready in time. If it needs longer, raise --start-timeout.".into())
+        }
+        _ => None,
     }
 }
 
@@ -104,64 +62,7 @@ fn lines(all: &[NotRunning]) -> Vec<String> {
 }
 
 impl Work<'_> {
-    fn propose(&self, op: Op) -> Result<Proposal, Fail> {
-        let force: Force = self.parsed.has("force").into();
-        Ok(plans::propose(&self.host, &read_cib(&self.host.0)?, vec![op], force, &|| false)?)
-    }
-
-    /// Returns false for `--plan`.
-    fn may_continue(&self, question: &str) -> Result<bool, Fail> {
-        if !self.parsed.has("plan") && !self.parsed.has("yes") {
-            confirm(question)?;
-        }
-        Ok(!self.parsed.has("plan"))
-    }
-
-    fn conclude(&mut self, result: Result<End, Fail>) -> Result<End, Fail> {
-        let Some(mut comparison) = self.reader.as_ref().map(Reader::compare) else { return result };
-        if self.report.result == End::Reverted {
-            // They are the actions of the revert.
-            comparison.differences.clear();
-        }
-        self.report.failures.clone_from(&comparison.failures);
-        self.report.differences.clone_from(&comparison.differences);
-        self.console.conclude_with(comparison, result)
-    }
-
-    fn commit(&mut self, proposal: &Proposal) -> Result<(), Fail> {
-        let reader = Reader::begin(&self.host.0, proposal.announced.clone());
-        let Written { number, deletion } =
-            plans::commit::write(&self.host, read_cib(&self.host.0)?.into(), proposal)?;
-        self.reader = self.host.0.is_local().then_some(reader);
-        number.iter().for_each(|it| self.console.line(&format!("Committed as change {it}.")));
-        self.report.change = number;
-        if let Some(deletion) = &deletion {
-            deletion.follow(&mut watch(&self.host.0)?, &mut |what| self.console.waiting(what))?;
-        }
-        self.report.changed = number.is_some() || deletion.is_some();
-        Ok(())
-    }
-
-    fn show_nodes(&mut self, nodes: &[NodeReadiness]) {
-        let line = |it: &NodeReadiness| {
-            let why = it.reason.as_ref().map(|why| format!(": {why}")).unwrap_or_default();
-            format!("{} {}{why}", it.node, it.state.text())
-        };
-        self.console.section("Nodes", nodes.iter().map(line));
-        self.report.nodes = nodes.to_vec();
-    }
-
-    fn show_state(&self, snapshot: &ClusterSnapshot) {
-        let answers = snapshot.model.resource(self.name).is_some_and(|it| it.answers == Some(true));
-        self.console.line(&match active_node(snapshot, self.name) {
-            Some(node) => {
-                format!("{} {} on {node}.", self.name, if answers { "answers" } else { "runs" })
-            }
-            None => format!("{} does not run; see `quorate status`.", self.name),
-        });
-    }
-
-    fn define(&mut self, must_exist: bool) -> Result<End, Fail> {
+    pub(super) fn define(&mut self, must_exist: bool) -> Result<End, Fail> {
         let (name, cib) = (self.name, read_cib(&self.host.0)?);
         let new = match (Parts::of(&cib, name), must_exist) {
             (Some(old), true) => parts(self.parsed, old),
@@ -179,7 +80,12 @@ impl Work<'_> {
                 new
             }
         };
-        let proposal = self.propose(new.operation(name))?;
+        let extra_s = new.extra_time_s();
+        let mut proposal = self.propose(new.operation(name))?;
+        proposal
+            .trial
+            .iter_mut()
+            .for_each(|it| it.timeout_s = it.timeout_s.saturating_add(extra_s));
         if !proposal.changes_configuration() {
             self.console.line("Nothing to change.");
             self.show_state(&ClusterSnapshot::new(cib, None, &Default::default()));
@@ -204,13 +110,7 @@ impl Work<'_> {
             ))
         };
         let mut watch = Watch::open(&self.host.0).map_err(lost)?;
-        // The copies of a unit stop one by one, so the same states would alternate.
-        let mut shown = std::collections::BTreeSet::new();
-        let waiting = &mut |what: &str| {
-            if shown.insert(what.to_owned()) {
-                self.console.waiting(what);
-            }
-        };
+        let waiting = &mut |what: &str| self.console.waiting(what);
         let verdict = trial::follow(&mut watch, proposal, waiting).map_err(lost)?;
         let tasks = unit_tasks::follow(&mut watch, tasks, waiting).map_err(lost)?;
         let mut problems = match verdict {
@@ -231,7 +131,7 @@ impl Work<'_> {
                     .into_iter()
                     .chain(lines(&lost))
                     .chain(down)
-                    .chain(self.parsed.has("check").then(|| SLOW_START.into()))
+                    .chain(lost.iter().find_map(|it| hint(&it.why)))
                     .collect()
             }
             TrialOutcome::NotReverted(lost) => [
@@ -249,7 +149,7 @@ impl Work<'_> {
         if problems.is_empty() { Ok(()) } else { Err(failed(problems.join("\n"))) }
     }
 
-    fn remove(&mut self) -> Result<End, Fail> {
+    pub(super) fn remove(&mut self) -> Result<End, Fail> {
         let (name, watch) = (self.name, watch(&self.host.0)?);
         match watch.snapshot.model.resource(name) {
             None => {
@@ -286,87 +186,48 @@ impl Work<'_> {
         self.console.line(&format!("{name} is removed."));
         Ok(End::Applied)
     }
-
-    fn reload(&mut self) -> Result<End, Fail> {
-        let (name, mut watch) = (self.name, watch(&self.host.0)?);
-        admin::readiness::refresh(&self.host.0, Scope::Hosts);
-        let model = current_model(&self.host.0)?;
-        let known = model.resources.iter().map(|it| &*it.id);
-        let service =
-            model.resource(name).ok_or_else(|| plans::Error::unknown("service", name, known))?;
-        let tasks = reloads(&watch.snapshot, service)?;
-        self.show_nodes(&service.readiness);
-        let is_broken = |it: &&NodeReadiness| {
-            it.state == ReadyState::NotReady && tasks.iter().any(|task| task.node == it.node)
-        };
-        if let Some(it) =
-            service.readiness.iter().find(is_broken).filter(|_| !self.parsed.has("force"))
-        {
-            return Err(failed(format!(
-                "nothing was reloaded. {} Correct that, or repeat with --force.",
-                it.sentence(name)
-            )));
-        }
-        self.console.section(
-            "The cluster will",
-            tasks.iter().map(|it| format!("reload {} on {}", it.unit, it.node)),
-        );
-        let is_watched = watch.snapshot.is_managed(name);
-        let unwatched =
-            format!("The cluster does not monitor {name} now, so no check follows the reload.");
-        self.console.section("Warnings", (!is_watched).then_some(unwatched));
-        if !self.may_continue(&format!("Reload {name}?"))? {
-            return Ok(End::Planned);
-        }
-        while !self.report.changed {
-            let mut cib = watch.snapshot.cib.clone();
-            UnitTasks::add(&mut cib, &tasks, &self.host.owner(), Time::now())?;
-            self.report.changed = watch.write(&cib)?;
-        }
-        let tasks = unit_tasks::follow(&mut watch, &tasks, &mut |what| self.console.waiting(what))?;
-        let failures = Vec::from_iter(tasks.iter().filter_map(Task::failure));
-        if !failures.is_empty() {
-            return Err(failed(format!(
-                "{}\nFor a unit that cannot reload, run `crm resource restart {name}`.",
-                failures.join("\n")
-            )));
-        }
-        if !is_watched || !watch.snapshot.is_managed(name) {
-            self.console.line(&format!("{name} is reloaded. Whether it still works is unknown."));
-            return Ok(End::Applied);
-        }
-        self.await_check(&mut watch, service).map(|()| End::Applied)
-    }
-
-    /// The CIB records only a check that fails, so this waits until one must have run.
-    fn await_check(&mut self, watch: &mut Watch, before: &Resource) -> Result<(), Fail> {
-        let end = Time::now().s() + if before.answers.is_some() { CHECK_S } else { 2 };
-        while watch.snapshot.now.s() < end {
-            self.console.waiting(&format!("{} to keep running", self.name));
-            watch.update()?;
-            let has_failed =
-                |now: &&Resource| now.failures.iter().any(|it| !before.failures.contains(it));
-            if let Some(now) = watch.snapshot.model.resource(self.name).filter(has_failed) {
-                let why = watch.snapshot.explain(now).why;
-                return Err(failed(format!(
-                    "{} has failed after the reload. {why} Correct its configuration on every node",
-                    self.name
-                )));
-            }
-        }
-        self.show_state(&watch.snapshot);
-        Ok(())
-    }
 }
 
-fn reloads(snapshot: &ClusterSnapshot, service: &Resource) -> Result<Vec<Task>, Fail> {
-    let element =
-        snapshot.cib.at(&["configuration", "resources"]).and_then(|it| it.find_id(&service.id));
-    let mut units = element.map(Parts::within).unwrap_or_default().units;
-    units.retain(|it| agents::systemd::unit_name(it).ends_with(".service"));
-    let nodes = service.instances.iter().filter(|_| snapshot.can_decide());
-    let tasks = nodes.flat_map(|at| units.iter().map(|it| Task::new(&at.node, it, Action::Reload)));
-    Some(Vec::from_iter(tasks)).filter(|it| !it.is_empty()).ok_or_else(|| {
-        failed(format!("{} has no running unit to reload; see `quorate service list`", service.id))
-    })
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_hint_follows_from_the_reason() {
+        let hint = |why: &str| hint(&format!("Its start failed on n1: {why}.")).unwrap_or_default();
+        assert!(
+            hint("a port 80 replied with status 401 Unauthorized").contains("--accept-status 401")
+        );
+        assert!(hint("a port 80: Connection refused (os error 111)").contains("--start-timeout"));
+        assert_eq!(hint("a port 80 replied with status 404 Not Found"), "");
+        assert_eq!(hint("a.service is failed; log: db: Connection refused"), "");
+    }
+
+    #[test]
+    fn a_setting_stays_until_its_part_is_removed() {
+        let set = |line: &str| {
+            let words = Vec::from_iter(
+                ["service", "set", "web"].into_iter().chain(line.split(' ')).map(String::from),
+            );
+            let text = |it: &str| Some(it.to_owned());
+            let (check, accept_status, start_timeout) =
+                (text("http://:80/"), text("401"), text("90s"));
+            let old = Parts {
+                units: vec!["a".into()],
+                check,
+                accept_status,
+                start_timeout,
+                ..Parts::default()
+            };
+            let mut result = None;
+            cli::run(super::super::command(), &words, |parsed| {
+                result = Some(parts(parsed, old).parsed().map(|it| options(&it)));
+                0
+            });
+            result.unwrap()
+        };
+        assert!(set("--unit b").unwrap().ends_with("--start-timeout 90s --accept-status 401"));
+        assert!(set("--check tcp://:80").unwrap().ends_with("--start-timeout 90s"));
+        assert!(set("--check tcp://:80 --accept-status 401").is_err());
+    }
 }
