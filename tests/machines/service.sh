@@ -18,6 +18,17 @@ begin_cluster_with_nginx() { # EXECUTABLE
         params pcmk_host_list="m1 m2 m3" && crm configure property stonith-enabled=true'
 }
 
+# Runs `quorate service` on m1. TRANSCRIPT names a file that collects the outputs.
+exits() { # STATUS PATTERN ARGUMENT…
+    local output status
+    output=$(on m1 quorate service "${@:3}" 2>&1)
+    status=$?
+    echo "$output"
+    [ -z "${TRANSCRIPT:-}" ] || printf '$ quorate service %s\n%s\n' "${*:3}" "$output" >>"$TRANSCRIPT"
+    [ "$status" = "$1" ] && tr '\n' ' ' <<<"$output" | grep -qE -- "$2"
+}
+each() { on m1 "$@" && on m2 "$@" && on m3 "$@"; }
+
 # Prints the machine that a client reaches.
 server() { curl --noproxy '*' --silent --fail --max-time 1 "http://${1:-10.0.0.100}/"; }
 is_served_by() { [ "$(server "${2:-}")" = "$1" ]; } # MACHINE [HOST]
