@@ -148,12 +148,12 @@ fn read_properties_within(unit: &str, limit: Duration) -> Result<Properties, Cal
     systemd.properties(&path)
 }
 
-/// When the latest start of a unit has begun, as for [`monotonic_us`]. That is now while the stop of
-/// a restart runs. `None` if the unit does not run, or systemd does not answer within `limit`.
+/// When the latest start of a unit has ended, as for [`monotonic_us`]. That is now while a restart
+/// runs. `None` if the unit does not run, or systemd does not answer within `limit`.
 pub(crate) fn started_at_us(unit: &str, limit: Duration) -> Option<u64> {
     let properties = read_properties_within(unit, limit).ok()?;
     match properties.text("ActiveState") {
-        "active" | "activating" => Some(properties.number("InactiveExitTimestampMonotonic")),
+        "active" => Some(properties.number("ActiveEnterTimestampMonotonic")),
         _ => matches!(properties.list("Job"), [Value::U32(1..), _]).then(monotonic_us),
     }
 }
