@@ -24,6 +24,7 @@ mod watchdog;
 
 use devices::Devices;
 pub use devices::SBD_AGENTS;
+pub(crate) use devices::bad_health;
 use watchdog::Watchdog;
 
 /// Whether a node can be fenced. A better answer sorts later.
@@ -56,6 +57,8 @@ pub enum Obstacle {
     Stopped,
     /// The constraints allow it on no other node.
     Banned,
+    /// Only their health keeps the other nodes from using it.
+    UsersUnhealthy,
     /// It revokes a disk reservation that no node ever makes.
     NoUnfencing,
     /// It only waits for the kernel's crash dump, which a power cut or a hang does not begin.

@@ -13,21 +13,28 @@ use scheduler::{Input, Plan, PlanOptions};
 
 use crate::View;
 
+mod by_service;
 mod cluster;
 mod degraded;
 pub mod evidence;
+mod exclusions;
 mod kind;
 mod lasting;
+mod naming;
 mod nodes;
 mod observed;
+mod resource_table;
 mod resources;
 pub mod rules;
 mod services;
 mod table;
 #[cfg(test)]
 mod tests;
+mod tickets;
 mod twice;
 mod waiting;
+
+use naming::Parts;
 
 pub use health::{State as SickState, Symptom, Verdict};
 pub use kind::{Kind, Level, Severity, Subject};
@@ -64,6 +71,10 @@ pub struct Problem {
     pub command: Option<String>,
     /// The resources that are unavailable because of this problem.
     pub unavailable: Vec<String>,
+    /// The service that the subject is a part of. The texts and the command name it.
+    pub service: Option<String>,
+    /// `unavailable`, with each service once in place of its parts.
+    pub services_down: Vec<String>,
     /// What keeps the subject from running, if it is an unavailable resource.
     pub causes: Vec<Cause>,
     /// The problems that follow from this one, and are therefore not listed.
@@ -97,8 +108,22 @@ fn plan_with(view: &View, input: Input) -> Plan {
 /// The resources that are unavailable, except those that wait for a node to be fenced.
 pub fn unavailable(view: &View) -> Vec<String> {
     let (services, plan) = (services(view), LazyCell::new(|| plan_of(view)));
-    let stopped = resources::unavailable(view, &|| &plan, &services).into_iter();
-    stopped.chain(resources::others(view, &services)).flat_map(|it| it.unavailable).collect()
+    let parts = Parts::default();
+    let stopped = resources::unavailable(view, &|| &plan, &services, &parts).into_iter();
+    let others = resources::others(view, &Observed::default(), &services, &parts);
+    stopped.chain(others).flat_map(|it| it.unavailable).collect()
+}
+
+/// The headline of a cluster without problems.
+pub fn all_clear(view: &View, plan: &Plan) -> String {
+    let is_elsewhere =
+        |it: &Service| it.is_down(&view.sched) && tickets::lacking(view, plan, it).is_some();
+    let all = if plan.cluster().tickets.is_empty() { Vec::new() } else { services(view) };
+    let ids = Vec::from_iter(all.into_iter().filter(is_elsewhere).map(|it| it.id));
+    match &Parts::of(&view.sched).services_of(&ids)[..] {
+        [] => headline(&[]),
+        all => format!("No problems. This site has no ticket for {}.", names(all)),
+    }
 }
 
 /// Like [`problems`], for a caller that already has the plan for `view`.
@@ -108,23 +133,24 @@ pub fn problems_with_plan(view: &View, plan: &Plan, observed: &Observed) -> Vec<
 
 /// `plan` is a function so that the scheduler runs only if its result is needed.
 fn list<'a>(view: &'a View, plan: &dyn Fn() -> &'a Plan, observed: &Observed) -> Vec<Problem> {
-    let services = services(view);
-    let mut found = match cluster::blocker(view, observed, &services) {
+    let (services, parts) = (services(view), Parts::of(&view.sched));
+    let mut found = match cluster::blocker(view, observed, &services, &parts) {
         Some(blocker) => vec![blocker],
         None => {
-            let mut stopped = resources::unavailable(view, plan, &services);
-            let lost = nodes::lost(view, observed, &services, &mut stopped);
+            let mut stopped = resources::unavailable(view, plan, &services, &parts);
+            let lost = nodes::lost(view, observed, &services, &parts, &mut stopped);
             [lost, stopped].concat()
         }
     };
-    waiting::add(&mut found, view, plan, &services);
-    lasting::raise(&mut found, view, observed, &services);
-    found.extend(resources::others(view, &services));
-    found.extend(twice::problems(view, observed, &services, &found));
-    degraded::add(&mut found, view, &services);
-    found.extend(cluster::others(view, observed));
+    waiting::add(&mut found, view, plan, &services, &parts);
+    lasting::raise(&mut found, view, observed, &services, &parts);
+    found.extend(resources::others(view, observed, &services, &parts));
+    let ran_twice = twice::problems(view, observed, &services, &found);
+    found.extend(ran_twice.into_iter().map(|it| resource_table::with_retry(it, &parts)));
+    degraded::add(&mut found, view, &services, &parts);
+    found.extend(cluster::others(view, observed, &parts));
     found.extend(rules::Setup::observed(view, observed).check(rules::Checker::Status));
-    found.extend(nodes::others(view, observed, &services));
+    found.extend(nodes::others(view, observed, &services, &parts));
     evidence::add(&mut found, observed);
     cluster::raise_loss_without_dc(&mut found, observed);
     // Problems with an exit reason come first: they usually cause the others.
@@ -133,6 +159,8 @@ fn list<'a>(view: &'a View, plan: &dyn Fn() -> &'a Plan, observed: &Observed) ->
     found.retain(|problem| ids.insert(problem.id.clone()));
     fold_unfenceable(&mut found);
     fold_consequences(&mut found);
+    by_service::fold(&mut found, &parts);
+    found.iter_mut().for_each(|it| by_service::label(it, &parts));
     found
 }
 
@@ -163,14 +191,16 @@ fn fold_consequences(problems: &mut Vec<Problem>) {
 /// One line for the whole cluster: the worst problem, or that everything runs.
 pub fn headline(problems: &[Problem]) -> String {
     let Some((worst, rest)) = problems.split_first() else { return "Everything runs.".into() };
-    let named: HashSet<&String> = worst.unavailable.iter().collect();
-    let others =
-        rest.iter().flat_map(|problem| &problem.unavailable).filter(|id| !named.contains(id));
-    match others.collect::<HashSet<_>>().len() {
+    let named: HashSet<&String> = worst.down().iter().chain(&worst.service).collect();
+    let others = rest.iter().flat_map(|it| it.down().iter().map(move |name| (name, it)));
+    let others: HashMap<&String, &Problem> = others.filter(|it| !named.contains(it.0)).collect();
+    let has_service = others.iter().any(|(name, it)| !it.unavailable.contains(name));
+    let noun = if has_service { "service" } else { "resource" };
+    match others.len() {
         0 if worst.kind == Kind::NodeOffline => format!("{} All services run.", worst.text),
         0 => worst.text.clone(),
-        1 => format!("{} 1 other resource is unavailable.", worst.text),
-        count => format!("{} {count} other resources are unavailable.", worst.text),
+        1 => format!("{} 1 other {noun} is unavailable.", worst.text),
+        count => format!("{} {count} other {noun}s are unavailable.", worst.text),
     }
 }
 
@@ -182,6 +212,11 @@ pub fn texts<'a>(problems: impl IntoIterator<Item = &'a Problem>) -> Vec<String>
 impl Problem {
     pub fn needs_action(&self) -> bool {
         self.level == Level::Act
+    }
+
+    /// What is unavailable because of it, by the names that its owners use.
+    pub fn down(&self) -> &[String] {
+        if self.services_down.is_empty() { &self.unavailable } else { &self.services_down }
     }
 
     /// Whether it has this kind, or includes a problem of this kind.
@@ -204,7 +239,7 @@ impl Problem {
     pub fn details(&self) -> Vec<(&'static str, String)> {
         let lines = [
             ("Since", self.since.map(crate::clock::iso_local)),
-            ("Unavailable", (!self.unavailable.is_empty()).then(|| names(&self.unavailable))),
+            ("Unavailable", (!self.down().is_empty()).then(|| names(self.down()))),
             ("Reason", self.reason.as_ref().map(|words| format!("\"{words}\""))),
             ("Now", self.now.clone()),
             ("Advice", Some(self.help.clone())),

@@ -10,6 +10,7 @@ use cib::fencing::{Delays, HostCheck, Parameters};
 use scheduler::Input;
 use scheduler::fence_devices::{DeviceUsers, device_users, unfences};
 use scheduler::ids::NodeIx;
+use scheduler::model::Node;
 
 use super::{Effect, Means, NodeCoverage, Obstacle, Risk, Users};
 use crate::View;
@@ -19,6 +20,7 @@ use crate::readiness::CheckResult::{Fails, Passed};
 /// Agents that remove a node's key from a disk. They report success if the key is not there, so
 /// they cut nothing off unless unfencing has registered it.
 const RESERVATION_AGENTS: [&str; 2] = ["fence_scsi", "fence_mpath"];
+const HEALTH_PREFIX: &str = "#health";
 const KDUMP_AGENT: &str = "fence_kdump";
 /// The agents, without `fence_`, of management controllers. They switch the host at `ip`, whichever
 /// node the target is.
@@ -36,6 +38,8 @@ struct Device {
     controls_one_host: bool,
     is_disabled: bool,
     allowed_on: BTreeSet<NodeIx>,
+    /// The nodes that could use it if all were healthy. Empty if all are.
+    allowed_if_healthy: BTreeSet<NodeIx>,
     /// The nodes on which it has failed, and has neither run nor answered a check since.
     failed_on: BTreeSet<NodeIx>,
 }
@@ -55,6 +59,7 @@ impl<'a> Devices<'a> {
         let has_failures = !found.is_empty() && !sched.failed_ops.is_empty();
         let services = if has_failures { services(view) } else { Vec::new() };
         let cluster_unfences = !found.is_empty() && unfences(&view.cib);
+        let if_healthy = users_if_healthy(view, input);
         let read = |DeviceUsers { device, is_disabled, nodes }| {
             let service = services.iter().find(|service| device.id == service.id.as_str());
             let delay = device.params.get("delay").and_then(|text| text.trim().parse().ok());
@@ -69,6 +74,10 @@ impl<'a> Devices<'a> {
                     || cluster_unfences && RESERVATION_AGENTS.contains(&device.agent.as_str()),
                 is_disabled,
                 allowed_on: nodes.iter().filter_map(|name| sched.node_by_name(name)).collect(),
+                allowed_if_healthy: (if_healthy.iter().filter(|it| it.device.id == device.id))
+                    .flat_map(|it| &it.nodes)
+                    .filter_map(|name| sched.node_by_name(name))
+                    .collect(),
                 failed_on: service.map(|service| failed_on(view, service)).unwrap_or_default(),
                 id: device.id.into(),
                 agent: device.agent.into(),
@@ -140,6 +149,32 @@ impl<'a> Devices<'a> {
     }
 }
 
+/// The users if all nodes were healthy; none if they are. The fencer ignores
+/// `node-health-strategy`, but not a constraint whose rule reads a permanent health attribute.
+fn users_if_healthy(view: &View, input: Input) -> Vec<DeviceUsers> {
+    if view.sched.nodes.iter().all(|it| bad_health(it).next().is_none()) {
+        return Vec::new();
+    }
+    let mut cib = xml::Element::clone(&view.cib);
+    let nodes = cib.child_or_new("configuration").child_or_new("nodes").children_mut();
+    for pair in nodes.flat_map(|it| it.children_mut()).flat_map(|it| it.children_mut()) {
+        if pair.get("name").is_some_and(|it| it.starts_with(HEALTH_PREFIX)) {
+            let is_colour = matches!(pair.get("value"), Some("red" | "yellow" | "green"));
+            pair.set("value", if is_colour { "green" } else { "0" });
+        }
+    }
+    device_users(&cib.into(), input)
+}
+
+/// The names and values of the node's health attributes that are red, yellow or negative.
+pub fn bad_health(node: &Node) -> impl Iterator<Item = (&str, &str)> {
+    let all = node.attrs.iter().map(|(name, value)| (name.as_str(), value.as_str()));
+    all.filter(|(name, value)| {
+        name.starts_with(HEALTH_PREFIX)
+            && (matches!(*value, "red" | "yellow") || value.starts_with('-'))
+    })
+}
+
 fn failed_on(view: &View, service: &Service) -> BTreeSet<NodeIx> {
     let sched = &view.sched;
     let has_answered_since = |failure: &&crate::facts::Failure| {
@@ -172,7 +207,9 @@ impl Device {
         require(check != Some(HostCheck::Unknown), Obstacle::InvalidHostCheck)?;
         require(!self.is_disabled, Obstacle::Stopped)?;
         let is_allowed = |node: &&NodeIx| self.allowed_on.contains(node);
-        require(users.all.iter().any(|node| is_allowed(&node)), Obstacle::Banned)?;
+        let needs_health = users.all.iter().any(|node| self.allowed_if_healthy.contains(node));
+        let ban = if needs_health { Obstacle::UsersUnhealthy } else { Obstacle::Banned };
+        require(users.all.iter().any(|node| is_allowed(&node)), ban)?;
         let agent = self.agent.as_str();
         require(agent != KDUMP_AGENT, Obstacle::OnlyAfterCrash)?;
         require(self.unfences || !RESERVATION_AGENTS.contains(&agent), Obstacle::NoUnfencing)?;

@@ -14,6 +14,7 @@ impl Obstacle {
             Obstacle::InvalidHostCheck => "has an invalid pcmk_host_check",
             Obstacle::Stopped => "is stopped",
             Obstacle::Banned => "is not allowed on any other node",
+            Obstacle::UsersUnhealthy => "is kept off the other nodes by a rule on their health",
             Obstacle::NoUnfencing => {
                 "cuts nothing off without the meta-attribute provides=unfencing"
             }

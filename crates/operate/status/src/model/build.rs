@@ -74,9 +74,10 @@ pub fn model(cluster: Option<(&View, &Plan)>, context: &Context<'_>) -> Model {
         live: context.live,
         as_of: context.as_of,
         version: cluster.map(|(view, _)| version(&view.cib)),
-        headline: match listed {
-            [] if context.observed.is_engine_only => "All nodes are in the ring.".into(),
-            all => context.secrets.redact(&problems::headline(all)),
+        headline: match (listed, cluster) {
+            ([], _) if context.observed.is_engine_only => "All nodes are in the ring.".into(),
+            ([], Some((view, plan))) => problems::all_clear(view, plan),
+            (all, _) => context.secrets.redact(&problems::headline(all)),
         },
         level: problems.first().map(|worst| worst.level),
         quorum: Quorum {
@@ -148,6 +149,8 @@ pub fn problem(problem: &problems::Problem, secrets: &Secrets) -> Problem {
         help: problem.help.clone(),
         command: problem.command.clone(),
         away: problem.unavailable.clone(),
+        service: problem.service.clone(),
+        services_down: problem.down().to_vec(),
         consequences: Vec::from_iter(BTreeSet::from_iter(
             problem.consequences.iter().map(|(kind, _)| kind.word().to_owned()),
         )),

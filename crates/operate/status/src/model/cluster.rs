@@ -141,6 +141,10 @@ pub struct Problem {
     pub command: Option<String>,
     /// The resources that are unavailable because of it.
     pub away: Vec<String>,
+    /// The service that `subject` is, or is a part of.
+    pub service: Option<String>,
+    /// `away`, with each service once in place of its parts.
+    pub services_down: Vec<String>,
     /// The kinds of the problems that follow from this one, and are therefore not listed.
     pub consequences: Vec<String>,
     /// `kind` and `subject` as types.

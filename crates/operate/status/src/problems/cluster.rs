@@ -4,6 +4,8 @@ use scheduler::ids::NodeIx;
 use scheduler::options::NoQuorum;
 use scheduler::text::{base_id, parse_op_key};
 
+use super::naming::Parts;
+use super::resource_table::ResourceFinding;
 use super::rules::{self, Checker, Setup};
 use super::services::Service;
 use super::table::Finding;
@@ -13,6 +15,12 @@ use crate::View;
 /// Prefers votequorum's state to the CIB's, which changes only after a DC is elected.
 fn is_quorate(view: &View, observed: &Observed) -> bool {
     observed.votes.map_or(view.sched.quorate, |votes| votes.quorate)
+}
+
+/// Access control removes the attributes of an element that a role may read only in part. Those of
+/// the root have the DC and the quorum.
+pub(super) fn is_state_hidden(view: &View) -> bool {
+    view.cib.attrs().next().is_none()
 }
 
 fn local_node<'a>(view: &'a View, observed: &'a Observed) -> Option<&'a str> {
@@ -29,8 +37,19 @@ fn dc_without_vote<'a>(view: &'a View, observed: &Observed) -> Option<&'a str> {
 
 /// The condition that keeps the cluster from starting any resource. It is listed instead of the
 /// lost nodes and unavailable resources, which only follow from it.
-pub(super) fn blocker(view: &View, observed: &Observed, services: &[Service]) -> Option<Problem> {
+pub(super) fn blocker(
+    view: &View,
+    observed: &Observed,
+    services: &[Service],
+    parts: &Parts<'_>,
+) -> Option<Problem> {
     let sched = &view.sched;
+    if is_state_hidden(view) && observed.votes.is_none_or(|it| it.quorate) {
+        let down = services.iter().filter(|it| it.is_unavailable(sched));
+        let unavailable = Vec::from_iter(down.map(|it| it.id.clone()));
+        let finding = Finding::StateHidden { unavailable: &parts.services_of(&unavailable) };
+        return Some(Problem { unavailable, ..finding.problem() });
+    }
     let lacks_quorum = !is_quorate(view, observed) && sched.options.no_quorum != NoQuorum::Ignore;
     // The CIB shows a lost DC, and what ran on lost nodes, until the next DC changes it.
     let is_absent = |node: NodeIx| observed.absent.iter().any(|it| *it == *sched.nodes[node].name);
@@ -125,7 +144,7 @@ pub(super) fn without_pacemaker(observed: &Observed) -> Vec<Problem> {
 }
 
 /// The problems that are listed whether or not there is a [`blocker`].
-pub(super) fn others(view: &View, observed: &Observed) -> Vec<Problem> {
+pub(super) fn others(view: &View, observed: &Observed, parts: &Parts<'_>) -> Vec<Problem> {
     let sched = &view.sched;
     let mut found = Vec::new();
     for daemon in &observed.daemons_down {
@@ -142,7 +161,8 @@ pub(super) fn others(view: &View, observed: &Observed) -> Vec<Problem> {
     if let Some(notice) = view.live.as_ref().and_then(|live| live.retry_notice.as_ref()) {
         let resource = parse_op_key(&notice.key).map_or(&*notice.key, |(id, ..)| base_id(id));
         let reason = view.exit_reason(&notice.key, &notice.node).filter(|_| notice.fails);
-        found.push(Problem { reason, ..Finding::ActionRepeats { resource, notice }.problem() });
+        let problem = ResourceFinding::ActionRepeats(notice).problem(parts.name(resource));
+        found.push(Problem { reason, ..problem });
     }
     found
 }

@@ -3,20 +3,23 @@
 
 use cib::history::Entry;
 
+use super::naming::Parts;
 use super::services::Service;
 use super::table::row;
 use super::{Kind, Level, Problem, Subject};
 use crate::View;
 
 /// Adds a problem for each such service, unless one for its failures has the same id.
-pub(super) fn add(found: &mut Vec<Problem>, view: &View, services: &[Service]) {
+pub(super) fn add(found: &mut Vec<Problem>, view: &View, services: &[Service], parts: &Parts<'_>) {
     for (node, resource, entry) in latest_results(view) {
         let is_it = |service: &&Service| service.id == scheduler::text::base_id(resource);
         let Some(service) = services.iter().find(is_it) else { continue };
         if !service.active(&view.sched).any(|it| view.sched.nodes[it].name == node) {
             continue;
         }
-        let text = format!("{} runs on {node}, but its agent reports a problem.", service.id);
+        let name = parts.name(&service.id);
+        let reporter = name.part(name.id).unwrap_or_else(|| "its agent".into());
+        let text = format!("{name} runs on {node}, but {reporter} reports a problem.");
         let problem =
             row(Level::Watch, Kind::ResourceFailed, Subject::Resource(service.id.clone()), text)
                 .now("The cluster restarts nothing for this.")

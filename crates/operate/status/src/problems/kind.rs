@@ -89,18 +89,22 @@ kinds! {
     DaemonDown = "daemon_down",
     /// The partition has no DC.
     NoDc = "no_dc",
+    /// The user's role may not read whether the cluster has quorum and a DC.
+    StateHidden = "state_hidden",
     /// A node is a member, but its controller does not respond, or has left managed resources running.
     NodeUnresponsive = "node_unresponsive",
     /// Fencing is enabled without a fence device, so no resource starts.
     NoFenceDevice = "no_fence_device" in "fencing",
     /// The cluster does not recover a resource, for example after a failed stop.
     ResourceBlocked = "resource_blocked",
-    /// A resource is active on more than one node.
+    /// A resource is active on more than one node, or promoted on more nodes than it allows.
     MultipleActive = "multiple_active",
     /// A resource should be running, but is not running on any node.
     ResourceStopped = "resource_stopped",
     /// A promotable clone runs without a promoted instance.
     NotPromoted = "not_promoted",
+    /// A resource stays down or unpromoted, because this site has lost its ticket or has put it in standby.
+    TicketLost = "ticket_lost",
     /// The DC is delaying an action that keeps repeating.
     ActionRepeats = "action_repeats",
     /// Fencing is enabled, but nothing would fence a node now.
@@ -176,7 +180,7 @@ kinds! {
     /// A node lacks a mount folder, or does not start the cluster at boot.
     NotPrepared = "not_prepared" in "readiness",
     /// A resource, or one role of a promotable clone, has no recurring monitor. Fence devices,
-    /// `Notify`, and `Script` without `status` need none.
+    /// `Notify`, `SAPStartSrv`, and `Script` without `status` need none.
     NoMonitor = "no_monitor",
     /// A location constraint names a node that does not exist.
     UnknownNode = "unknown_node",

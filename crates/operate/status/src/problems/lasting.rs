@@ -5,8 +5,9 @@
 
 use std::collections::HashMap;
 
+use super::naming::Parts;
+use super::resource_table::ResourceFinding;
 use super::services::Service;
-use super::table::Finding;
 use super::{Kind, Level, Observed, Outage, Problem};
 use crate::View;
 
@@ -18,6 +19,7 @@ pub(super) fn raise(
     view: &View,
     observed: &Observed,
     services: &[Service],
+    parts: &Parts<'_>,
 ) {
     if observed.outages.is_empty() {
         return;
@@ -34,19 +36,21 @@ pub(super) fn raise(
         if age >= OUTAGE_MAX_S
             && let Some(service) = services.get(&*oldest.resource)
         {
-            *problem = raised(problem.clone(), service, view);
+            *problem = raised(problem.clone(), service, view, parts);
         }
         problem.since = Some(since);
     }
 }
 
 /// `service` has been down for the longest time.
-fn raised(old: Problem, service: &Service, view: &View) -> Problem {
-    let new =
-        Finding::StaysDown { resource: &service.id, runs: service.runs(&view.sched) }.problem();
+fn raised(old: Problem, service: &Service, view: &View, parts: &Parts<'_>) -> Problem {
+    let finding = ResourceFinding::StaysDown { runs: service.runs(&view.sched) };
     if !matches!(old.kind, Kind::ResourceStopped | Kind::NotPromoted) {
-        return Problem { level: Level::Act, help: new.help, command: new.command, ..old };
+        // The cause is outside the service, so its log would not help.
+        let Problem { help, command, .. } = finding.problem(Parts::default().name(&service.id));
+        return Problem { level: Level::Act, help, command, ..old };
     }
+    let new = finding.problem(parts.name(&service.id));
     // Each attempt also restarts the other members of a group. With one of them as its subject, the
     // problem would change its id, and alerts would send it again.
     let own_reason = service.failures.last().map(|it| it.reason.clone());

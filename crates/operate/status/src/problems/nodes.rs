@@ -7,6 +7,7 @@ use scheduler::ClusterState;
 use scheduler::ids::{NodeIx, RscIx};
 use scheduler::model::{Node, NodeKind};
 
+use super::naming::Parts;
 use super::services::Service;
 use super::table::{Fencing, Finding, names};
 use super::{Cause, LostNode, Observed, Problem};
@@ -25,6 +26,7 @@ pub(super) fn lost(
     view: &View,
     observed: &Observed,
     services: &[Service],
+    parts: &Parts<'_>,
     stopped: &mut Vec<Problem>,
 ) -> Vec<Problem> {
     let sched = &view.sched;
@@ -36,10 +38,7 @@ pub(super) fn lost(
             waiting.entry(node).or_default().push(service.id.clone());
         }
     }
-    let history = match view.live.as_ref().map(|live| &live.fencing) {
-        Some(Ok(history)) if observed.fencing.is_empty() => history,
-        _ => &observed.fencing,
-    };
+    let history = observed.fencing_history(view);
     let is_lost = |node: &NodeIx| sched.nodes[*node].unclean && !sched.is_guest(*node);
     let problem = |node: NodeIx| {
         let n = &sched.nodes[node];
@@ -66,7 +65,7 @@ pub(super) fn lost(
         let finding = Finding::NodeLost {
             node: &n.name,
             online: n.online,
-            unavailable: &unavailable,
+            unavailable: &parts.services_of(&unavailable),
             fencing,
         };
         let problem = finding.problem();
@@ -132,7 +131,12 @@ pub(super) fn unless_absent(
 
 /// The problems other than lost nodes: nodes that are offline, in standby or in maintenance mode,
 /// or cannot save the CIB, links that are down, and node failures that would leave a resource stopped.
-pub(super) fn others(view: &View, observed: &Observed, services: &[Service]) -> Vec<Problem> {
+pub(super) fn others(
+    view: &View,
+    observed: &Observed,
+    services: &[Service],
+    parts: &Parts<'_>,
+) -> Vec<Problem> {
     let sched = &view.sched;
     let (mut found, mut absent) = (Vec::new(), Vec::new());
     let turn = Turn::of(&view.cib).unwrap_or_else(|job| {
@@ -148,7 +152,7 @@ pub(super) fn others(view: &View, observed: &Observed, services: &[Service]) -> 
     for at in sched.node_order.iter().copied().filter(|_| sched.dc.is_some()) {
         let n = &sched.nodes[at];
         let node = n.name.as_str();
-        let resources = left_running(view, at, services);
+        let resources = parts.services_of(&left_running(view, at, services));
         if !resources.is_empty() && !observed.silent_nodes.iter().any(|it| it == node) {
             found.push(Finding::LeftRunning { node, resources });
         }
@@ -186,7 +190,10 @@ pub(super) fn others(view: &View, observed: &Observed, services: &[Service]) -> 
         found.push(Finding::SilentDc { node: dc, is_fenced });
     }
     found.extend(links(observed));
-    found.extend(observed.not_survived.iter().map(Finding::NotSurvived));
+    found.extend(observed.not_survived.iter().map(|it| Finding::NotSurvived {
+        node: &it.node,
+        resources: parts.services_of(&it.resources),
+    }));
     let unsaved = sched.nodes.iter().filter(|n| n.online).filter_map(|n| {
         let reason = Some(n.attrs.get(cib::store::UNSAVED_ATTRIBUTE)?.to_string());
         Some(Problem { reason, ..Finding::CibNotSaved { node: &n.name }.problem() })

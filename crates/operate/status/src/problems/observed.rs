@@ -52,6 +52,13 @@ pub struct Observed {
 }
 
 impl Observed {
+    pub(super) fn fencing_history<'a>(&'a self, view: &'a View) -> &'a [FenceEvent] {
+        match view.live.as_ref().map(|live| &live.fencing) {
+            Some(Ok(history)) if self.fencing.is_empty() => history,
+            _ => &self.fencing,
+        }
+    }
+
     /// The job of the node service, and those in the CIB.
     pub fn jobs(&self, view: Option<&View>) -> Vec<JobSummary> {
         let stored =

@@ -9,6 +9,7 @@ use super::{Observed, Problem, Severity};
 use crate::coverage::{Coverage, Known, coverage};
 use crate::{FenceEvent, View};
 
+mod circumstances;
 mod fencing;
 mod options;
 mod readiness;
@@ -80,9 +81,7 @@ impl<'a> Setup<'a> {
     pub(super) fn observed(view: &'a View, observed: &'a Observed) -> Setup<'a> {
         let mut setup = Setup::new(view);
         setup.known.votes = observed.votes;
-        if !observed.fencing.is_empty() {
-            setup.history = &observed.fencing;
-        }
+        setup.history = observed.fencing_history(view);
         setup
     }
 
@@ -98,8 +97,9 @@ impl<'a> Setup<'a> {
 
     fn shown_and_silenced(&self, checker: Checker) -> (Vec<Problem>, Vec<Problem>) {
         let selected = RULES.iter().filter(|(_, checkers)| checkers.contains(&checker));
-        let found = selected.flat_map(|(rule, _)| rule(self, checker));
-        found.partition(|it| !silenced::is_silenced(&self.view.cib, it))
+        let mut found = Vec::from_iter(selected.flat_map(|(rule, _)| rule(self, checker)));
+        circumstances::apply(&mut found, self, checker);
+        found.into_iter().partition(|it| !silenced::is_silenced(&self.view.cib, it))
     }
 
     fn coverage(&self) -> &Coverage {

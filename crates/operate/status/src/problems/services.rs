@@ -129,6 +129,22 @@ impl Service {
         self.is_down(sched) && self.why_dispensable(sched).is_none()
     }
 
+    /// Its failures, and those of the resources that name it as their `container`, as the check of a
+    /// service does. The scheduler counts both against it. Oldest first.
+    pub(super) fn counted_failures<'a>(
+        &'a self,
+        sched: &ClusterState,
+        all: &'a [Service],
+    ) -> Vec<&'a Failure> {
+        let launched = &sched.rscs[self.first()].launched;
+        let mut failures = Vec::from_iter(&self.failures);
+        for rsc in launched.iter().filter(|it| !sched.rscs[**it].is_connection) {
+            failures.extend(all.iter().filter(|it| it.first() == *rsc).flat_map(|it| &it.failures));
+        }
+        failures.sort_by_key(|it| it.last_rc_change);
+        failures
+    }
+
     /// The nodes on which the history shows an instance as active.
     pub(super) fn active<'a>(
         &'a self,

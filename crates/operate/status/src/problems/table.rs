@@ -1,12 +1,11 @@
-//! Converts each finding to a [`Problem`], with its level, headline and advice. The texts about the
-//! configuration are in [`super::rules`].
+//! Converts each finding about the cluster or a node to a [`Problem`], with its level, headline and
+//! advice. The texts about resources are in [`super::resource_table`], and those about the
+//! configuration in [`super::rules`].
 
 use health::{Symptom, Verdict};
 use pacemaker_client::controld::DISCARDED_ATTRIBUTE;
-use pacemaker_client::retry_delay::Notice;
 
-use super::{Cause, Kind, Level, Link, LostNode, NotSurvived, Problem, Severity, Subject, Votes};
-use crate::facts::Failure;
+use super::{Kind, Level, Link, LostNode, Problem, Severity, Subject, Votes};
 use crate::incident::time_of_day;
 use crate::jobs::turn::{Stage, Turn};
 use crate::jobs::{Job, JobSummary, Unreadable};
@@ -27,7 +26,7 @@ pub(super) enum Fencing {
     Disabled,
 }
 
-/// The data of a problem, without its texts. `unavailable` lists resources, and
+/// The data of a problem, without its texts. `unavailable` lists services, and
 /// `links_up` counts the links to the same peer that still work.
 pub(super) enum Finding<'a> {
     ClusterDown { node: Option<&'a str> },
@@ -38,6 +37,7 @@ pub(super) enum Finding<'a> {
     QuorumAtRisk(Votes),
     WitnessLost(&'a super::Witness),
     NoDc,
+    StateHidden { unavailable: &'a [String] },
     DaemonDown { daemon: &'a str, node: Option<&'a str> },
     CibNotSaved { node: &'a str },
     NodeLost { node: &'a str, online: bool, unavailable: &'a [String], fencing: Fencing },
@@ -51,30 +51,15 @@ pub(super) enum Finding<'a> {
     RestartPending { node: Option<&'a str>, daemons: &'a [String] },
     ConfigurationDiscarded { node: &'a str, epoch: &'a str },
     LinkDown { link: &'a Link, links_up: usize },
-    NotSurvived(&'a NotSurvived),
+    NotSurvived { node: &'a str, resources: Vec<String> },
     Sick(&'a Verdict<String>),
     SilentNode { node: &'a str },
     LeftRunning { node: &'a str, resources: Vec<String> },
     SilentDc { node: &'a str, is_fenced: bool },
     NodeAbsent { node: &'a str },
-    Starting { resource: &'a str, node: &'a str, failure: Option<&'a Failure> },
-    StartsNowhere { resource: &'a str, failure: &'a Failure },
-    StartsLater { resource: &'a str, failure: &'a Failure, at: i64, is_soon: bool },
-    StaysDown { resource: &'a str, runs: bool },
-    NotAllowed { resource: &'a str, runs: bool, causes: &'a [Cause] },
-    Promoting { resource: &'a str, node: Option<&'a str> },
-    Blocked { resource: &'a str, failure: Option<&'a Failure> },
-    MultipleActive { resource: &'a str, nodes: &'a [String], is_managed: bool },
-    ActionRepeats { resource: &'a str, notice: &'a Notice },
-    FenceDeviceDown { resource: &'a str },
-    FenceDeviceNotAllowed { resource: &'a str, causes: &'a [Cause] },
-    Failed { resource: &'a str, failure: &'a Failure },
-    FailsRepeatedly { resource: &'a str, node: &'a str, count: i32, threshold: Option<i32> },
-    Unmanaged { resource: &'a str, maintenance: bool },
 }
 
-const NOTHING_YET: &str = "Nothing to do yet.";
-const CLEAN_UP: &str = "Fix the cause, then clean up the failures so that the cluster retries.";
+pub(super) const NOTHING_YET: &str = "Nothing to do yet.";
 
 impl Finding<'_> {
     #[rustfmt::skip]
@@ -82,7 +67,6 @@ impl Finding<'_> {
         use Level::{Act, Wait, Watch};
         let cluster = || Subject::Cluster;
         let on = |node: &str| Subject::Node(node.into());
-        let of = |resource: &str| Subject::Resource(resource.into());
         match *self {
             Finding::ClusterDown { node } => {
                 row(Act, Kind::ClusterDown, node.map_or_else(cluster, on),
@@ -152,6 +136,15 @@ impl Finding<'_> {
                 row(Wait, Kind::NoDc, cluster(), "The cluster has no DC.")
                     .now("The nodes are electing one.")
                     .help(NOTHING_YET)
+            }
+            Finding::StateHidden { unavailable } => {
+                let (level, text) = match unavailable {
+                    [] => (Watch, "Your role cannot read the whole state, so problems may be missing.".into()),
+                    [one] => (Act, format!("{one} is unavailable. Your role cannot read why.")),
+                    all => (Act, format!("{} are unavailable. Your role cannot read why.", names(all))),
+                };
+                row(level, Kind::StateHidden, cluster(), text)
+                    .help("Look as root, or with a role that may read the whole configuration.")
             }
             Finding::DaemonDown { daemon, node } => {
                 let down = |level| row(level, Kind::DaemonDown, Subject::Daemon(daemon.into()),
@@ -311,175 +304,18 @@ impl Finding<'_> {
                     .help("Check that node and its network, then start Corosync there.")
                     .command("quorate timeline", None)
             }
-            Finding::NotSurvived(NotSurvived { node, resources }) => {
+            Finding::NotSurvived { node, ref resources } => {
                 let text = if resources.is_empty() {
                     format!("If {node} fails, the recovery never ends.")
                 } else {
                     format!("If {node} fails, the cluster cannot recover {}.", names(resources))
                 };
                 row(Watch, Kind::NodeLossNotSurvived, on(node), text)
-                    .help("Check the readiness, the constraints, the capacity and the quorum of the other nodes.")
+                    .help("Simulate the failure to see why, and fix that.")
                     .command("quorate whatif --node-fail", Some(node))
             }
-            Finding::Starting { resource, node, failure } => {
-                let text = match failure {
-                    Some(failure) => format!("{resource} is recovering: {}.", failure_clause(failure)),
-                    None => format!("{resource} does not run yet."),
-                };
-                row(Wait, Kind::ResourceStopped, of(resource), text)
-                    .now(format!("The cluster is starting it on {node}."))
-                    .help(NOTHING_YET)
-            }
-            Finding::StartsNowhere { resource, failure } => {
-                row(Act, Kind::ResourceStopped, of(resource), format!("{resource} cannot start on any node."))
-                    .now(format!("The cluster stopped retrying after {}.", failure_clause(failure)))
-                    .help(CLEAN_UP)
-                    .command("crm resource cleanup", Some(resource))
-            }
-            Finding::StartsLater { resource, failure, at, is_soon } => {
-                let row = row(if is_soon { Wait } else { Act }, Kind::ResourceStopped, of(resource),
-                    format!("{resource} does not run: {}.", failure_clause(failure)))
-                    .now(format!("The cluster tries again at {}.", time_of_day(at.saturating_mul(1000))));
-                if is_soon { row.help(NOTHING_YET) }
-                else { row.help(CLEAN_UP).command("crm resource cleanup", Some(resource)) }
-            }
-            Finding::StaysDown { resource, runs } => {
-                let (kind, text) = match runs {
-                    true => (Kind::NotPromoted, format!("{resource} stays without a promoted instance.")),
-                    false => (Kind::ResourceStopped, format!("{resource} stays down.")),
-                };
-                row(Act, kind, of(resource), text)
-                    .help("The recovery has not succeeded within two minutes. Find out what fails or takes so much time, and fix it.")
-                    .command("quorate incident", None)
-            }
-            Finding::NotAllowed { resource, runs, causes } => not_allowed(resource, runs, causes),
-            Finding::Promoting { resource, node } => {
-                row(Wait, Kind::NotPromoted, of(resource), format!("{resource} has no promoted instance yet."))
-                    .now(match node {
-                        Some(node) => format!("The cluster is promoting it on {node}."),
-                        None => "The cluster is starting its instances.".into(),
-                    })
-                    .help(NOTHING_YET)
-            }
-            Finding::Blocked { resource, failure } => {
-                let cause = failure.map(|failure| format!(": {}", failure_clause(failure))).unwrap_or_default();
-                row(Act, Kind::ResourceBlocked, of(resource), format!("{resource} is blocked{cause}."))
-                    .now("The cluster neither stops nor starts it.")
-                    .help("Stop it by hand and fix the cause, then clean up the failures.")
-                    .command("crm resource cleanup", Some(resource))
-            }
-            Finding::MultipleActive { resource, nodes, is_managed } => {
-                let active = |level| row(level, Kind::MultipleActive, of(resource),
-                    format!("{resource} is active on {} at once.", names(nodes)));
-                if is_managed {
-                    active(Wait).now("The cluster is stopping it on some or all of these nodes.")
-                        .help("Make sure that only the cluster starts it: for example, disable its \
-                               systemd unit.")
-                } else {
-                    active(Act).help("Stop it by hand on all nodes but one, then probe it again.")
-                        .command("crm resource refresh", Some(resource))
-                }
-            }
-            Finding::ActionRepeats { resource, notice } => {
-                row(Watch, Kind::ActionRepeats, of(resource), format!("{}.", notice.description()))
-                    .now("The cluster is delaying the retries.")
-                    .help("Read the log of that node and fix the cause.")
-                    .command("crm history log", Some(&notice.node))
-            }
-            Finding::FenceDeviceDown { resource } => {
-                device_down(resource)
-                    .help("Check the device, its parameters and its constraints, then clean up its failures.")
-                    .command("crm resource cleanup", Some(resource))
-            }
-            Finding::FenceDeviceNotAllowed { resource, causes } => {
-                let Problem { now, help, command, .. } = not_allowed(resource, false, causes);
-                Problem { now, command, ..device_down(resource).help(help) }
-            }
-            Finding::Failed { resource, failure } => {
-                row(Watch, Kind::ResourceFailed, of(resource), format!("{resource} runs, but {}.", failure_clause(failure)))
-                    .help("Find the cause, then clean up: failures can keep a resource off a node.")
-                    .command("crm resource cleanup", Some(resource))
-            }
-            Finding::FailsRepeatedly { resource, node, count, threshold } => {
-                row(Act, Kind::ResourceFailed, of(resource), format!("{resource} has failed {count} times on {node}."))
-                    .now(match threshold {
-                        Some(limit) if count >= limit => format!("migration-threshold={limit} keeps it off {node}."),
-                        Some(limit) => format!("It may stay there until it reaches migration-threshold={limit}."),
-                        None => "It has no migration-threshold, so these failures do not move it to another node.".into(),
-                    })
-                    .help("Fix the cause, then clean up the failures.")
-                    .command("crm resource cleanup", Some(resource))
-            }
-            Finding::Unmanaged { resource, maintenance } => {
-                let (state, command) = match maintenance {
-                    true => ("in maintenance mode", "crm maintenance off"),
-                    false => ("unmanaged", "crm resource manage"),
-                };
-                row(Watch, Kind::ResourceUnmanaged, of(resource), format!("{resource} is {state}, so the cluster will not recover it."))
-                    .help("Let the cluster manage it again when the work is done.")
-                    .command(command, Some(resource))
-            }
         }
     }
-}
-
-fn device_down(resource: &str) -> Row {
-    let text = format!("The fence device {resource} does not run.");
-    row(Level::Watch, Kind::FenceDeviceDown, Subject::Resource(resource.into()), text)
-}
-
-/// The problem of a resource that the plan leaves down or, if it `runs`, unpromoted. The advice is
-/// for the first of the `causes`.
-#[rustfmt::skip]
-fn not_allowed(resource: &str, runs: bool, causes: &[Cause]) -> Problem {
-    let (kind, text) = match (runs, causes.first()) {
-        (true, _) => (Kind::NotPromoted, format!("{resource} has no promoted instance.")),
-        (false, Some(Cause::Probe(node))) => (Kind::ResourceStopped, format!("{resource} waits for a probe on {node}.")),
-        (false, _) => (Kind::ResourceStopped, format!("{resource} cannot run on any node.")),
-    };
-    let row = Row(Problem { now: sentences(causes), ..row(Level::Act, kind, Subject::Resource(resource.into()), text).0 });
-    let explain = |problem: Problem| problem.command("quorate explain", Some(resource));
-    match causes.first() {
-        Some(Cause::Probe(node)) => row.help(format!("Run crm cluster start on {node}. Only if the others keep quorum, you can stop Corosync there instead.")),
-        Some(Cause::Stop(node) | Cause::Offline(node)) => row.help(format!("Run crm cluster start on {node}.")),
-        Some(Cause::Fencing(node)) => explain(row.help(format!("Make sure that {node} is fenced."))),
-        Some(Cause::Resource(other)) => row.help(format!("Find out what prevents {other}, and fix that."))
-            .command("quorate explain", Some(other)),
-        Some(Cause::Lock(node)) => row.help(format!("Run crm cluster start on {node}, or end the lock."))
-            .command(&format!("crm_resource --refresh --resource {} --node", base::text::shell_word(resource)), Some(node)),
-        Some(Cause::Failure(_)) => row.help(CLEAN_UP).command("crm resource cleanup", Some(resource)),
-        Some(Cause::Standby(node)) => row.help("End the standby of a node.").command("crm node online", Some(node)),
-        Some(Cause::Maintenance(node)) => row.help("End the maintenance mode of a node.").command("crm node ready", Some(node)),
-        _ if runs => explain(row.help("Check the promotion scores that its agent sets, and its constraints.")),
-        _ => explain(row.help("Find out which constraint, node state or other resource prevents it.")),
-    }
-}
-
-/// One sentence for each kind of the sorted `causes`.
-#[rustfmt::skip]
-pub(super) fn sentences(causes: &[Cause]) -> Option<String> {
-    let mut all: Vec<(&str, Vec<String>)> = Vec::new();
-    for cause in causes {
-        let (pattern, name) = match cause {
-            Cause::Probe(it) => ("It starts only after a probe on {}, where Corosync runs but Pacemaker has not joined.", it),
-            Cause::Stop(it) => ("It waits for a stop on {}, where Corosync runs but Pacemaker has not joined.", it),
-            Cause::Fencing(it) => ("It waits for the fencing of {}.", it),
-            Cause::Resource(it) => ("It waits for {}.", it),
-            Cause::Lock(it) => ("shutdown-lock ties it to {}.", it),
-            Cause::Failure(it) => ("Failures keep it off {}.", it),
-            Cause::Standby(it) => ("Standby keeps it off {}.", it),
-            Cause::Maintenance(it) => ("Maintenance mode keeps it off {}.", it),
-            Cause::Offline(it) => ("Pacemaker is not online on {}.", it),
-            Cause::PromotionScore(it) => ("Its agent allows no promotion on {}.", it),
-            Cause::Configuration => continue,
-        };
-        match all.last_mut().filter(|it| it.0 == pattern) {
-            Some((_, listed)) => listed.push(name.clone()),
-            None => all.push((pattern, vec![name.clone()])),
-        }
-    }
-    let all = Vec::from_iter(all.iter().map(|(pattern, listed)| pattern.replace("{}", &names(listed))));
-    (!all.is_empty()).then(|| all.join(" "))
 }
 
 /// A problem that still lacks its advice.
@@ -502,6 +338,8 @@ pub(super) fn row(level: Level, kind: Kind, subject: Subject, text: impl Into<St
         help: String::new(),
         command: None,
         unavailable: Vec::new(),
+        service: None,
+        services_down: Vec::new(),
         causes: Vec::new(),
         consequences: Vec::new(),
     })
@@ -551,15 +389,15 @@ impl Problem {
         let command = format!("{words}{}", name.unwrap_or_default());
         Problem { command: Some(command), ..self }
     }
+
+    /// For a command whose names are quoted already.
+    pub(super) fn with_command(self, command: impl Into<Option<String>>) -> Problem {
+        Problem { command: command.into(), ..self }
+    }
 }
 
 fn votes_text(votes: Votes) -> String {
     format!("{} of {} votes, {} needed", votes.total, votes.expected, votes.needed)
-}
-
-fn failure_clause(failure: &Failure) -> String {
-    let is_probe = failure.task == "monitor" && failure.interval_ms == 0;
-    format!("its {} failed on {}", if is_probe { "probe" } else { &failure.task }, failure.node)
 }
 
 /// Lists names in a sentence. A long list ends with a count.

@@ -5,6 +5,8 @@ use generate::State;
 use super::*;
 use crate::{FenceEvent, FenceState};
 
+mod services;
+
 const NOW: i64 = 1_700_000_000;
 const FENCE: &str = "<primitive id='fence' class='stonith' type='fence_dummy'/>";
 
@@ -25,6 +27,8 @@ struct Cluster {
     offline: Option<usize>,
     /// The number of a member without a controller that has joined, and its `expected` state.
     pending: Option<(usize, &'static str)>,
+    /// The states of tickets, as XML.
+    tickets: String,
     observed: Observed,
 }
 
@@ -104,6 +108,8 @@ impl Cluster {
         let history = entries.iter().map(|(id, entries)| {
             let agent = match *id {
                 "fence" => "class='stonith' type='fence_dummy'",
+                id if id.ends_with("-nginx") => "class='systemd' type='nginx'",
+                id if id.ends_with("-check") => "class='ocf' provider='quorate' type='HealthCheck'",
                 _ => "class='ocf' provider='pacemaker' type='Dummy'",
             };
             format!("<lrm_resource id='{id}' {agent}>{entries}</lrm_resource>")
@@ -126,11 +132,12 @@ impl Cluster {
              dc-uuid='1'><configuration><crm_config><cluster_property_set id='o'>{}\
              </cluster_property_set></crm_config><nodes><node id='1' uname='n1'/>\
              <node id='2' uname='n2'/><node id='3' uname='n3'/></nodes><resources>{}</resources>\
-             <constraints>{}</constraints></configuration><status>{}</status></cib>",
+             <constraints>{}</constraints></configuration><status>{}<tickets>{}</tickets></status></cib>",
             self.options.iter().map(pair).collect::<String>(),
             self.resources,
             self.constraints,
-            (1..=3).map(|node| self.node_state(node)).collect::<String>()
+            (1..=3).map(|node| self.node_state(node)).collect::<String>(),
+            self.tickets
         );
         xml::parse(&text).unwrap()
     }
@@ -180,7 +187,7 @@ fn a_recovery_names_the_action_that_it_waits_for() {
         cluster.problems().into_iter().find(|it| it.subject == subject).and_then(|it| it.now)
     };
     assert_eq!(now(&cluster, "db").unwrap(), "The cluster is starting it on n3.");
-    let unsure = "That may have to wait for other resources, such as for the start of db on n3.";
+    let unsure = "That may have to wait for the actions of other resources.";
     assert!(now(&cluster, "web").unwrap().ends_with(unsure));
     cluster.constraints = "<rsc_order id='o1' first='web' then='db'/>".into();
     assert_eq!(
@@ -276,7 +283,7 @@ fn a_recovered_resource_is_watched_until_it_is_cleaned_up() {
 fn later_members_of_a_group_belong_to_the_problem_of_the_first() {
     let failed = (1..=3).fold(group(""), |cluster, node| cluster.failed_start(node, "fs", "x"));
     let failed = failed.runs(1, "ip");
-    assert_eq!(failed.lines(), ["act resource_stopped:fs fs cannot start on any node."]);
+    assert_eq!(failed.lines(), ["act resource_stopped:fs g cannot start on any node."]);
     assert_eq!(failed.problems()[0].unavailable, ["fs", "web"]);
     assert_eq!(group(&meta("fs", "target-role", "Stopped")).runs(1, "ip").problems(), []);
 }
@@ -719,7 +726,7 @@ fn an_outage_that_lasts_needs_action_although_the_cluster_keeps_trying() {
 fn a_lasting_outage_keeps_its_id_while_the_other_members_of_its_group_restart() {
     for attempt in [group(""), group("").runs(1, "ip"), group("").runs(1, "ip").runs(1, "fs")] {
         let cluster = down_for(down_for(attempt, "ip", 3), "web", 300);
-        assert_eq!(cluster.lines(), ["act resource_stopped:web web stays down."]);
+        assert_eq!(cluster.lines(), ["act resource_stopped:web g stays down."]);
     }
 }
 

@@ -4,10 +4,10 @@ use scheduler::fence_devices::device_users;
 
 use super::Checker::{self, Commit, Doctor, Plan, Status};
 use super::Setup;
-use crate::coverage::{Fenceability, NodeCoverage, Obstacle, Risk};
+use crate::coverage::{Fenceability, NodeCoverage, Obstacle, Risk, bad_health};
 use crate::problems::Level::{Act, Watch};
 use crate::problems::Severity::{Error, Warning};
-use crate::problems::table::row;
+use crate::problems::table::{names, row};
 use crate::problems::{Kind, Problem, Subject, services};
 use crate::{FenceState, View};
 
@@ -133,20 +133,24 @@ fn not_fenceable(setup: &Setup<'_>, node: &NodeCoverage, checker: Checker) -> Pr
     let level = if services.iter().all(|it| it.is_fence_device(sched)) { Watch } else { Act };
     let row = row(level, Kind::NodeNotFenceable, subject, format!("Nothing can fence {name}."))
         .now("If the node is lost, the cluster cannot recover its resources safely.");
+    let means = || node.attempts.iter().flat_map(|it| &it.means);
+    let has = |obstacle| means().any(|it| it.effect == Err(obstacle));
     let problem = match failed.first() {
         Some(device) => row
             .help(
                 "Check the device, then clean up its failures so that the cluster tests it again.",
             )
             .command("crm resource cleanup", Some(device)),
-        None if node
-            .attempts
-            .iter()
-            .flat_map(|it| &it.means)
-            .any(|it| it.effect == Err(Obstacle::Unreachable)) =>
-        {
-            row.help("Repair the other nodes' access to the device, then let them ask it again.")
-                .command("quorate doctor --fence-devices", None)
+        None if has(Obstacle::Unreachable) => row
+            .help("Repair the other nodes' access to the device, then let them ask it again.")
+            .command("quorate doctor --fence-devices", None),
+        None if has(Obstacle::UsersUnhealthy) => row.help(format!(
+            "Repair what has made the other nodes unhealthy ({}). Or exempt the device from \
+             the constraint that reads their health.",
+            health_of_others(setup.view, name)
+        )),
+        None if has(Obstacle::UsersOffline) => {
+            row.help("Start the cluster on a node that may use its fence device.")
         }
         None if checker == Doctor => of_node(node),
         None => row
@@ -157,6 +161,15 @@ fn not_fenceable(setup: &Setup<'_>, node: &NodeCoverage, checker: Checker) -> Pr
         Doctor => Problem { level, severity: Error, text: node.to_string(), ..problem },
         _ => Problem { reason: Some(node.obstacles()), ..problem },
     }
+}
+
+/// Such as `n2 has #health-disk=red`.
+fn health_of_others(view: &View, target: &str) -> String {
+    let others = view.sched.nodes.iter().filter(|it| it.name != target);
+    let all = others.flat_map(|node| {
+        bad_health(node).map(|(name, value)| format!("{} has {name}={value}", node.name))
+    });
+    names(&Vec::from_iter(all))
 }
 
 pub(super) fn disabled(setup: &Setup<'_>, checker: Checker) -> Vec<Problem> {

@@ -43,6 +43,8 @@ fn needs_monitor(sched: &ClusterState, rsc: RscIx) -> bool {
         _ if r.removed || r.fence_device => false,
         // These leave nothing behind that a monitor could test.
         (Some("quorate"), Some("Notify")) => false,
+        // Its makers omit the monitor on purpose.
+        (_, Some("SAPStartSrv")) => false,
         (Some("quorate"), Some("Script")) => sched.params(rsc, None).get("status").is_some(),
         _ => true,
     }
