@@ -3,6 +3,7 @@
 
 mod readiness;
 mod screen;
+mod services;
 
 use std::io::IsTerminal;
 use std::sync::Arc;
@@ -22,6 +23,7 @@ use status::problems::Problem;
 use status::readings::Readings;
 
 use crate::output::{self, Fail, print_error};
+use services::Selection;
 
 pub(crate) use screen::resource_row;
 
@@ -31,6 +33,8 @@ const WARNING: i32 = 1;
 const CRITICAL: i32 = 2;
 const UNKNOWN: i32 = 3;
 
+const PARTS: [&str; 5] = ["problems", "nodes", "resources", "moves", "readiness"];
+
 const WATCH_INTERVAL: Duration = Duration::from_secs(1);
 /// With `--watch`, the status is computed at least every so many intervals, because rules and
 /// failure timeouts depend on the time.
@@ -39,7 +43,7 @@ const RECHECK_INTERVALS: u32 = 60;
 pub fn command() -> Command {
     cli::command("status", "show whether everything runs, what is wrong, and what to do")
         .args([
-            operand("PART", "show only this part, in full").value_parser(["problems", "nodes", "resources", "moves", "readiness"]),
+            operand("PART", "show only this, in full: the name of a service, or problems, nodes, resources, moves or readiness"),
             flag("watch", 'w', "keep showing the current status; end with Ctrl-C"),
             cli::json().help("print JSON, as the API's /status or /PART does"),
         ])
@@ -73,6 +77,20 @@ fn show(location: &CibLocation, parsed: &Parsed) -> Result<i32, String> {
                 .as_deref()
                 .map(|cib| leftovers::list(cib, journal))
                 .unwrap_or_default();
+            let selection = match part.filter(|it| !PARTS.contains(it)) {
+                Some(name) => match Selection::of(&model, name) {
+                    None => return Ok(reject(&model, name)),
+                    found => found,
+                },
+                None => None,
+            };
+            let screen = screen::Screen {
+                model: &model,
+                problems: &problems,
+                readings: &readings,
+                moves: &moves,
+                has_colour,
+            };
             let text = match (parsed.has("json"), part) {
                 (true, None) => format!("{}\n", json!(model.status)),
                 (true, Some("problems")) => {
@@ -81,19 +99,18 @@ fn show(location: &CibLocation, parsed: &Parsed) -> Result<i32, String> {
                 (true, Some("nodes")) => items(json!(model.nodes)),
                 (true, Some("moves")) => items(moves.iter().map(move_json).collect()),
                 (true, Some("readiness")) => items(readiness::json(&model, &readings.readiness)),
-                (true, Some(_)) => items(json!(model.resources)),
-                (false, _) => screen::Screen {
-                    model: &model,
-                    problems: &problems,
-                    readings: &readings,
-                    moves: &moves,
-                    has_colour,
-                }
-                .text(part, readings.incidents.last()),
+                (true, Some(_)) => items(
+                    selection.as_ref().map_or_else(|| json!(model.resources), |it| json!(it.0)),
+                ),
+                (false, _) => match &selection {
+                    Some(it) => screen.of_selection(it),
+                    None => screen.text(part, readings.incidents.last()),
+                },
             };
             if !parsed.has("watch") {
                 output::print_best_effort(&text);
-                return Ok(match model.status.level {
+                let level = selection.map_or(model.status.level, |it| it.level(&model, &problems));
+                return Ok(match level {
                     None => OK,
                     Some(Level::Wait | Level::Watch) => WARNING,
                     Some(Level::Act) => CRITICAL,
@@ -108,6 +125,17 @@ fn show(location: &CibLocation, parsed: &Parsed) -> Result<i32, String> {
     Ok(OK)
 }
 
+/// Reports that `name` is neither a service nor a part of the status, and returns the exit status.
+fn reject(model: &Model, name: &str) -> i32 {
+    let near = base::spelling::nearest(name, model.resource_ids().chain(PARTS));
+    let near = near.map(|it| format!(" Did you mean {it}?")).unwrap_or_default();
+    print_error(&format!(
+        "quorate status: there is no service {name}.{near} Name a service, or one of {}.",
+        PARTS.join(", ")
+    ));
+    base::CrmExit::Usage.code()
+}
+
 /// The model, with the nodes' readiness.
 pub(crate) fn current_model(location: &CibLocation) -> Result<Model, Fail> {
     let mut readings = Readings::default();
@@ -117,8 +145,8 @@ pub(crate) fn current_model(location: &CibLocation) -> Result<Model, Fail> {
 }
 
 fn move_json(it: &Leftover) -> serde_json::Value {
-    let Leftover { id, resource, node, is_ban, since, until } = it;
-    json!({ "id": id, "resource": resource, "node": node, "ban": is_ban, "since": since, "until": until })
+    let Leftover { id, resource, node, is_ban, since, until, is_expired } = it;
+    json!({ "id": id, "resource": resource, "node": node, "ban": is_ban, "since": since, "until": until, "expired": is_expired })
 }
 
 fn items(items: serde_json::Value) -> String {

@@ -16,14 +16,21 @@ pub struct Leftover {
     pub since: Option<Time>,
     /// When it expires, as the constraint states it.
     pub until: Option<String>,
+    /// Whether that time has passed. The constraint then has no effect.
+    pub is_expired: bool,
 }
 
 impl Leftover {
     /// What the constraint does, to follow the resource's id.
     pub fn effect(&self) -> String {
-        let verb = if self.is_ban { "is banned from" } else { "is pinned to" };
+        let node = self.node.as_deref().unwrap_or("some nodes");
         let until = self.until.as_ref().map(|end| format!(" until {end}")).unwrap_or_default();
-        format!("{verb} {}{until}", self.node.as_deref().unwrap_or("some nodes"))
+        match (self.is_ban, self.is_expired) {
+            (true, false) => format!("is banned from {node}{until}"),
+            (false, false) => format!("is pinned to {node}{until}"),
+            (true, true) => format!("was banned from {node}{until}; that has expired"),
+            (false, true) => format!("was moved to {node}{until}; that has expired"),
+        }
     }
 }
 
@@ -43,6 +50,7 @@ pub fn list(cib: &Element, journal: impl FnOnce() -> Option<Journal>) -> Vec<Lef
             is_ban: find("score").is_some_and(|it| it.starts_with('-')),
             since: change.and_then(|it| status::clock::from_ctime(&it.written)).map(Time::from_s),
             until: find("end"),
+            is_expired: moves::is_expired(constraint),
         })
     };
     all.filter(|it| moves::is_temporary(it)).filter_map(leftover).collect()

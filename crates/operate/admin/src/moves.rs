@@ -392,7 +392,7 @@ fn node_of(constraint: &Element) -> Option<&str> {
     constraint.get("node").or_else(in_rule)
 }
 
-fn is_expired(constraint: &Element) -> bool {
+pub(crate) fn is_expired(constraint: &Element) -> bool {
     let now = clock::now();
     let end = constraint.descendants().find(|e| e.name() == "date_expression");
     let end = end

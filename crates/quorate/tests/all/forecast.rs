@@ -76,6 +76,40 @@ impl Cluster {
 }
 
 #[test]
+fn the_status_has_one_line_for_each_service_and_its_parts_on_request() {
+    let service = |n| {
+        let parts = ["a", "b", "c"].map(|it| format!("primitive s{n}-{it} DUMMY\n")).concat();
+        format!("{parts}group s{n} s{n}-a s{n}-b s{n}-c")
+    };
+    let cluster =
+        Cluster::new("lines", 3, &[POWER, &Vec::from_iter((1..=17).map(service)).join("\n")]);
+    let (_, text) = cluster.run("status");
+    let lines = text.lines().filter(|it| it.starts_with('s') && it.contains(" running "));
+    assert!(lines.count() == 17 && !text.contains("s1-a") && !text.contains("more"), "{text}");
+    cluster.expect("status resources", 0, "s17-c");
+    cluster.expect("status s2 --json", 0, "\"id\":\"s2-c\"");
+    cluster.expect("status nodez", 64, "there is no service nodez. Did you mean nodes?");
+
+    let bans = (1..=5).map(|n| format!("location no{n} s{n} rule -inf: not_defined uplink"));
+    cluster.load(&Vec::from_iter(bans).join("\n"));
+    cluster.expect("status", 2, "s1 cannot run on any node. 4 other services are unavailable.");
+    cluster.expect("status", 2, "act   s5 cannot run on any node.\n");
+    cluster.expect("status s5", 2, "constraint no5");
+    cluster.expect("status s6", 0, "\n  s6-b  running");
+}
+
+#[test]
+fn an_expired_move_is_not_pinned() {
+    let moved =
+        |end| format!("location cli-prefer-app app rule inf: #uname eq n2 and date lt {end}");
+    let cluster = Cluster::new("expired", 3, &[POWER, APP, &moved("2999-01-01")]);
+    cluster.expect("status", 0, "app is pinned to n2");
+    cluster.load(&moved("2020-01-01"));
+    assert!(!cluster.run("status").1.contains("cli-prefer-app"));
+    cluster.expect("status moves", 0, "app was moved to n2 until 2020-01-01; that has expired");
+}
+
+#[test]
 fn whatif_counts_votes_as_survive_does() {
     let cluster = Cluster::new("votes", 3, &[POWER, APP]);
     cluster.expect("whatif --node-fail n1 --node-fail n2", 1, "the partition loses quorum");

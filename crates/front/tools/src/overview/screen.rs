@@ -9,8 +9,9 @@ use status::problems::{self, Problem};
 use status::readings::Readings;
 
 use super::readiness;
+use super::services::{self, Selection};
 
-/// Limits that keep the overview on one screen.
+/// Limits that keep the overview short. A service with parts always has its line.
 const PROBLEMS_MAX: usize = 3;
 const RESOURCES_MAX: usize = 15;
 const NODES_NAMED_MAX: usize = 4;
@@ -45,18 +46,33 @@ impl Screen<'_> {
                 }
                 rows => vec![table(rows.into_iter())],
             },
-            Some("moves") => vec![self.moves(usize::MAX)],
-            Some(_) => vec![self.resources(usize::MAX)],
+            Some("moves") => vec![self.moves(self.moves.iter().collect(), usize::MAX)],
+            Some(_) => vec![self.all_resources()],
             None => vec![
                 self.head(),
                 self.worst_problems(),
                 self.silenced(0),
                 jobs,
-                self.resources(RESOURCES_MAX),
-                self.moves(RESOURCES_MAX),
+                self.services(),
+                self.moves(self.moves.iter().filter(|it| !it.is_expired).collect(), RESOURCES_MAX),
                 incident.and_then(last_incident).unwrap_or_default(),
             ],
         };
+        Vec::from_iter(parts.into_iter().filter(|part| !part.is_empty())).join("\n")
+    }
+
+    /// One service with all its parts and problems.
+    pub(super) fn of_selection(&self, selection: &Selection<'_>) -> String {
+        let is_live = self.model.status.live;
+        let own = self.problems.iter().filter(|it| !is_live || selection.has(it));
+        let row = |(at, it): (usize, &&Resource)| match at {
+            0 => (services::row(self.model, it), is_healthy(it)),
+            _ => (services::indented(resource_row(it)), is_healthy(it)),
+        };
+        let rows = self.painted(selection.0.iter().enumerate().map(row).collect());
+        let is_own = |it: &&Leftover| selection.0.iter().any(|own| own.id == it.resource);
+        let moves = self.moves(self.moves.iter().filter(is_own).collect(), usize::MAX);
+        let parts = [problems::text(&Vec::from_iter(own.cloned())), rows, moves];
         Vec::from_iter(parts.into_iter().filter(|part| !part.is_empty())).join("\n")
     }
 
@@ -128,8 +144,18 @@ impl Screen<'_> {
     fn worst_problems(&self) -> String {
         let (shown, rest) = self.problems.split_at(self.problems.len().min(PROBLEMS_MAX));
         let mut text = if shown.is_empty() { String::new() } else { problems::text(shown) };
-        if !rest.is_empty() {
-            text += &format!("and {} more: quorate status problems\n", rest.len());
+        let (of_services, others): (Vec<_>, Vec<_>) =
+            rest.iter().partition(|it| it.service.is_some());
+        for problem in &of_services {
+            text += &format!("{:<6}{}\n", problem.level.word(), escape_line(&problem.text));
+        }
+        if !others.is_empty() {
+            text += &format!("and {} more: quorate status problems\n", others.len());
+        }
+        if let Some(service) = of_services.first().and_then(|it| it.service.as_deref()) {
+            let command =
+                escape_line(&format!("quorate status {}", shell_word(service))).into_owned();
+            text += &format!("For the reason and the advice, name the service: {command}\n");
         }
         text
     }
@@ -144,7 +170,7 @@ impl Screen<'_> {
     }
 
     /// The constraints that moves and bans have left.
-    fn moves(&self, limit: usize) -> String {
+    fn moves(&self, moves: Vec<&Leftover>, limit: usize) -> String {
         let line = |it: &Leftover| {
             let age = it
                 .since
@@ -158,40 +184,53 @@ impl Screen<'_> {
             );
             format!("{}\n", escape_line(&line))
         };
-        let more = self.moves.len().checked_sub(limit).filter(|more| *more > 0);
+        let more = moves.len().checked_sub(limit).filter(|more| *more > 0);
         let more = more.map(|more| format!("and {more} more: quorate status moves\n"));
-        self.moves.iter().take(limit).map(line).chain(more).collect()
+        moves.into_iter().take(limit).map(line).chain(more).collect()
     }
 
-    /// The services. Beyond `limit`, those that run are left out first.
-    fn resources(&self, limit: usize) -> String {
-        let is_service = |it: &&Resource| {
-            (it.members.is_empty() || it.answers.is_some() || it.last_test.is_some())
-                && (!it.fence_device || limit == usize::MAX)
-        };
-        let mut all: Vec<&Resource> = self.model.resources.iter().filter(is_service).collect();
-        if !self.model.status.live && limit != usize::MAX {
+    fn all_resources(&self) -> String {
+        let all = self.model.resources.iter().filter(|it| services::has_own_state(it));
+        self.painted(all.map(|it| (resource_row(it), is_healthy(it))).collect())
+    }
+
+    /// A line for each service. Of too many other resources, those that run are left out first.
+    fn services(&self) -> String {
+        if !self.model.status.live {
             // They may run in another partition.
             return String::new();
         }
-        let is_healthy = |it: &Resource| {
-            it.state == ResourceState::Running || it.wanted == ResourceRole::Stopped
-        };
-        if all.len() > limit {
-            all.sort_by_key(|it| is_healthy(it));
+        let mut all = services::listed(self.model);
+        let others = all.iter().filter(|it| !services::has_parts(it)).count();
+        let omitted = others.saturating_sub(RESOURCES_MAX);
+        if omitted > 0 {
+            all.sort_by_key(|it| (!services::has_parts(it), is_healthy(it)));
+            all.truncate(all.len() - omitted);
         }
-        let rest = all.split_off(all.len().min(limit));
-        let lines = table(all.iter().map(|it| resource_row(it)));
-        let paint = |(line, it): (&str, &&Resource)| match is_healthy(it) {
+        let mut rows = Vec::new();
+        for service in all {
+            rows.push((services::row(self.model, service), is_healthy(service)));
+            rows.extend(
+                services::notable_parts(self.model, service).into_iter().map(|it| (it, true)),
+            );
+        }
+        let more = (omitted > 0).then(|| format!("and {omitted} more: quorate status resources\n"));
+        self.painted(rows) + &more.unwrap_or_default()
+    }
+
+    /// A table in which the rows that are not healthy are red.
+    fn painted(&self, rows: Vec<([String; 3], bool)>) -> String {
+        let (rows, healthy): (Vec<_>, Vec<_>) = rows.into_iter().unzip();
+        let paint = |(line, is_healthy): (&str, bool)| match is_healthy {
             true => format!("{line}\n"),
             false => self.paint(RED, line) + "\n",
         };
-        let mut text: String = lines.lines().zip(&all).map(paint).collect();
-        if !rest.is_empty() {
-            text += &format!("and {} more: quorate status resources\n", rest.len());
-        }
-        text
+        table(rows.into_iter()).lines().zip(healthy).map(paint).collect()
     }
+}
+
+fn is_healthy(it: &Resource) -> bool {
+    it.state == ResourceState::Running || it.wanted == ResourceRole::Stopped
 }
 
 fn last_incident(incident: &Incident) -> Option<String> {
