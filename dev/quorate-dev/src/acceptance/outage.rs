@@ -28,7 +28,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     for (command, host) in [("quorate status", 2), ("crm status problems", 3)] {
         runner
             .step(&format!("`{command}` asks for action"), host, command)
-            .has(&["act *check stays down."])
+            .has(&["act *shop stays down."])
             .lacks(&["Nothing to do"])
             .fails()
             .eventually()
@@ -44,7 +44,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     runner.step("the cause is fixed", 1, "rm /run/lab/down").check();
     runner
         .step("the alert sends the end of the problem", 1, "cat /run/lab/posts")
-        .has(&["Resolved*check stays down"])
+        .has(&["Resolved*shop stays down"])
         .lacks(&["resource_stopped:disk"])
         .eventually()
         .check();
