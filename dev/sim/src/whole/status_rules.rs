@@ -122,7 +122,7 @@ fn blames(problem: &Problem, obstacle: Obstacle) -> bool {
         }
         // It quotes the failure from which the cluster is recovering.
         (
-            Kind::ResourceStopped | Kind::NotPromoted,
+            Kind::ResourceStopped | Kind::NotPromoted | Kind::ResourceFailed,
             Obstacle::Failed(_) | Obstacle::InvalidParameter,
         ) => problem.reason.is_some(),
         _ => false,
@@ -174,8 +174,9 @@ fn untruth(
     if obstacles.is_empty() || is_true(&own) {
         return None;
     }
-    let is_planned =
-        own.causes.is_empty() && matches!(own.kind, Kind::ResourceStopped | Kind::NotPromoted);
+    // The repeated failures of a group list it while it recovers.
+    let is_planned = own.causes.is_empty()
+        && matches!(own.kind, Kind::ResourceStopped | Kind::NotPromoted | Kind::ResourceFailed);
     // The problem of the service that it needs may include it, or have the same cause. A fencing
     // that still runs is a true cause, too.
     let is_fencing = (own.kind == Kind::NodeLost || matches!(own.causes[..], [Cause::Fencing(_)]))

@@ -43,8 +43,12 @@ pub(super) fn fold(problems: &mut Vec<Problem>, parts: &Parts<'_>) {
             worst.consequences.push((problem.kind, problem.subject));
             worst.consequences.append(&mut problem.consequences);
         }
+        // Repeated failures outrank the recovery, but it says what the cluster does now.
+        if worst.unavailable.is_empty() && !problem.unavailable.is_empty() {
+            let now = Vec::from_iter(worst.now.take().into_iter().chain(problem.now));
+            (worst.now, worst.causes) = (Some(now.join(" ")), problem.causes);
+        }
         worst.unavailable.append(&mut problem.unavailable);
-        worst.reason = worst.reason.take().or(problem.reason);
     }
     *problems = kept;
 }

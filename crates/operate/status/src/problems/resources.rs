@@ -82,7 +82,7 @@ pub(super) fn unavailable<'a>(
         };
         match (group.and_then(|group| causes.get(&group)), problem) {
             (_, None) | (Some(None), _) => {}
-            (Some(Some(at)), Some(problem)) if found[*at].level <= problem.level => {
+            (Some(Some(at)), Some(problem)) if follows_from(&problem, &found[*at]) => {
                 include(&mut found[*at], problem, name);
             }
             (_, Some(problem)) => {
@@ -92,6 +92,14 @@ pub(super) fn unavailable<'a>(
         }
     }
     found
+}
+
+/// Whether a `later` member is down only because the `first` is. It cannot run while that waits for
+/// its next attempt, but needs no action of its own.
+fn follows_from(later: &Problem, first: &Problem) -> bool {
+    let is_listed =
+        |it: &Cause| matches!(it, Cause::Resource(id) if first.unavailable.contains(id));
+    first.level <= later.level || !later.causes.is_empty() && later.causes.iter().all(is_listed)
 }
 
 /// Adds the problem of a later member to that of the `first`. A service also stops its healthy parts

@@ -69,6 +69,27 @@ fn the_failures_of_several_parts_are_one_problem_that_names_the_latest() {
 }
 
 #[test]
+fn repeated_failures_include_the_recovery() {
+    let cluster = running(shop(), 1).did(1, "shop-nginx", "monitor", 7, "");
+    let cluster = cluster.attribute(1, "fail-count-shop-nginx#monitor_10000", "3");
+    let problem =
+        only(&cluster.attribute(1, "last-failure-shop-nginx#monitor_10000", &NOW.to_string()));
+    assert_eq!((problem.level, &*problem.id), (Level::Act, "resource_failed:shop-nginx"));
+    assert_eq!(problem.services_down, ["shop"]);
+    assert!(problem.now.unwrap().contains("The cluster is starting it on"));
+}
+
+#[test]
+fn the_check_of_a_unit_that_waits_for_its_next_attempt_is_not_the_cause() {
+    let expiry = meta("expiry", "failure-timeout", "200s") + "<primitive";
+    let cluster = Cluster::new(service("shop").replacen("<primitive", &expiry, 1));
+    let cluster = (1..=3).fold(cluster, |it, n| it.failed_start(n, "shop-nginx", "x"));
+    let problem = only(&cluster.runs(1, "shop-ip"));
+    assert_eq!(problem.text, "shop does not run: its unit nginx failed to start on n3.");
+    assert_eq!(problem.command.as_deref(), Some("quorate service retry shop"));
+}
+
+#[test]
 fn each_step_of_a_restart_is_a_recovery() {
     let failed = || {
         let cluster = running(shop(), 1).did(1, "shop-check", "monitor", 7, "no answer");
