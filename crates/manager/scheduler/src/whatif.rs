@@ -189,6 +189,7 @@ pub fn settle_with_fencing(
             break;
         }
         settled.record_steps(&done.steps);
+        mark_fenced_remote_nodes(&mut cib, &done.steps, settings.input.now);
         let visible = !plan.summary.is_empty();
         let is_last = !set_agent_attributes(&mut cib, plan.cluster(), &done.steps);
         let wanted =
@@ -214,6 +215,21 @@ pub fn settle_with_fencing(
     settled.state = before.map_or_else(|| status(&cib, settings.input), |(_, state)| state);
     settled.cib = cib;
     settled
+}
+
+/// The controller records when it has fenced a remote node, but `crm_simulate` does not. Without
+/// that record, a connection with `reconnect_interval` has its node fenced in every transition.
+fn mark_fenced_remote_nodes(cib: &mut Arc<Element>, steps: &[Step], now: i64) {
+    for step in steps {
+        let Step::Fence { node, op } = step else { continue };
+        let is_target = |state: &&mut Element| {
+            op != "on" && state.has("remote_node") && state.get("uname") == Some(node)
+        };
+        let states = Arc::make_mut(cib).child_or_new("status");
+        if let Some(state) = states.children_mut().find(is_target) {
+            state.set("node_fenced", now.to_string());
+        }
+    }
 }
 
 /// The placement after which another transition would be empty. `None` if an unclean node is

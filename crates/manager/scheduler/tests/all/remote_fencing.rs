@@ -93,3 +93,21 @@ fn start_waits_for_remote_reconnect() {
         assert_eq!(has(start.child("inputs"), "rem1_start_0"), waits, "{state}");
     }
 }
+
+#[test]
+fn a_simulation_fences_a_failed_remote_node_once() {
+    use scheduler::whatif::{Events, SettleOptions, apply, settle};
+    for parameters in ["", "<nvpair id='r' name='reconnect_interval' value='60'/>"] {
+        let connection = format!(
+            "type='remote'><instance_attributes id='p'>{parameters}</instance_attributes></primitive>"
+        );
+        let cib = xml::parse(&document("").replace("type='remote'/>", &connection)).unwrap();
+        let input = Input { now: NOW, ..Input::default() };
+        let options = SettleOptions { input, ..SettleOptions::default() };
+        let mut running = settle(&Arc::new(cib), options);
+        let events = Events { node_fail: vec!["rem1".into()], ..Events::default() };
+        apply(&mut running.cib, &events, &running.state, NOW).unwrap();
+        let after = settle(&running.cib, options);
+        assert_eq!((&after.fenced[..], after.stable), (&["rem1".into()][..], true), "{parameters}");
+    }
+}
