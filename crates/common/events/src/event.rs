@@ -335,6 +335,33 @@ pub struct Ran {
     pub nodes: Vec<String>,
     #[serde(rename = "as")]
     pub provision: Provision,
+    /// The top-level group that it is a part of.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub service: Option<String>,
+    /// Set if the decision interrupts it although neither it nor its node has failed. The `reason`
+    /// of its step has the details.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cause: Option<Cause>,
+}
+
+/// Why the scheduler stops, moves or demotes a healthy resource.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Cause {
+    /// A rule about a node attribute.
+    Attribute,
+    /// A rule about the date or time.
+    Date,
+    /// The health attributes of its node.
+    Health,
+    Ticket,
+    /// The lifetime of a move or ban has ended.
+    MoveEnded,
+    /// It returns to a node on which its failures have expired.
+    FailuresExpired,
+    /// None of these. An administrator's change may be the cause.
+    #[serde(other)]
+    Unknown,
 }
 
 /// What it takes for a resource to provide its service.

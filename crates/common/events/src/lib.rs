@@ -19,6 +19,7 @@ mod exchange;
 mod filter;
 mod follow;
 mod id;
+mod open;
 mod record;
 pub mod recorder;
 mod settling;
@@ -29,8 +30,8 @@ mod tests;
 mod text;
 
 pub use event::{
-    ActionResult, At, Draft, Event, EventData, FencingResult, Key, Kind, NodeState, Provision, Ran,
-    ResourceState, Step,
+    ActionResult, At, Cause, Draft, Event, EventData, FencingResult, Key, Kind, NodeState,
+    Provision, Ran, ResourceState, Step,
 };
 pub use exchange::Collection;
 pub use filter::Filter;

@@ -6,6 +6,7 @@ use std::os::unix::fs::{DirBuilderExt, FileExt, MetadataExt, OpenOptionsExt, cho
 use std::path::{Path, PathBuf};
 
 use crate::id::EventId;
+use crate::open;
 use crate::record::{self, Record};
 
 /// A new segment begins once the last one has this many bytes.
@@ -15,6 +16,8 @@ pub(crate) const SEGMENTS_MAX: usize = 16;
 /// The version of the format is part of each file name. Other files are ignored.
 const PREFIX: &str = "v1-";
 const SUFFIX: &str = ".jsonl";
+/// The records of deleted segments that are still needed; see [`open`].
+const OPEN_FILE: &str = "v1-open.jsonl";
 
 /// A node's journal. Only root and the cluster user can read it.
 #[derive(Clone, Debug)]
@@ -25,6 +28,20 @@ pub struct Journal {
 /// The complete lines of `bytes`, without their line ends.
 pub(crate) fn lines(bytes: &[u8]) -> impl Iterator<Item = &[u8]> {
     bytes.split_inclusive(|byte| *byte == b'\n').filter_map(|line| line.strip_suffix(b"\n"))
+}
+
+/// Empty if the file does not exist.
+fn read_from(path: &Path, offset: u64) -> io::Result<Vec<u8>> {
+    use io::{Read, Seek};
+    let mut file = match File::open(path) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
+        file => file?,
+    };
+    file.seek(io::SeekFrom::Start(offset))?;
+    let mut bytes = Vec::new();
+    // The limit only guards against a damaged file; valid segments are much smaller.
+    file.take(4 * SEGMENT_SIZE).read_to_end(&mut bytes)?;
+    Ok(bytes)
 }
 
 impl Journal {
@@ -58,22 +75,15 @@ impl Journal {
 
     /// A segment's bytes from `offset` on. Empty if the segment was deleted meanwhile.
     pub(crate) fn bytes(&self, segment: u64, offset: u64) -> io::Result<Vec<u8>> {
-        use io::{Read, Seek};
-        let mut file = match File::open(self.path(segment)) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
-            file => file?,
-        };
-        file.seek(io::SeekFrom::Start(offset))?;
-        let mut bytes = Vec::new();
-        // The limit only guards against a damaged file; valid segments are much smaller.
-        file.take(4 * SEGMENT_SIZE).read_to_end(&mut bytes)?;
-        Ok(bytes)
+        read_from(&self.path(segment), offset)
     }
 
-    /// Calls `visit` with the id and the text of each line, in the order of writing.
+    /// Calls `visit` with the id and the text of each line. A line may be visited twice.
     pub(crate) fn scan(&self, mut visit: impl FnMut(EventId, &[u8])) -> io::Result<()> {
-        for segment in self.segments()? {
-            for line in lines(&self.bytes(segment, 0)?) {
+        let segments = self.segments()?.into_iter().map(|it| self.path(it));
+        // The open records come last, so that they include those of a segment deleted meanwhile.
+        for path in segments.chain([self.folder.join(OPEN_FILE)]) {
+            for line in lines(&read_from(&path, 0)?) {
                 if let Some(id) = record::id_of(line) {
                     visit(id, line);
                 }
@@ -139,7 +149,7 @@ impl Writer<'_> {
     pub fn append(&mut self, records: &[impl AsRef<str>]) -> io::Result<File> {
         let mut segments = self.journal.segments()?;
         let mut number = segments.pop().unwrap_or(1);
-        let mut file = self.open(number)?;
+        let mut file = self.open(&self.journal.path(number))?;
         let mut size = file.metadata()?.len();
         let mut last = [b'\n'];
         if size > 0 {
@@ -153,10 +163,10 @@ impl Writer<'_> {
                 segments.push(number);
                 let excess = (segments.len() + 1).saturating_sub(SEGMENTS_MAX);
                 for oldest in segments.drain(..excess) {
-                    fs::remove_file(self.journal.path(oldest))?;
+                    self.delete(oldest)?;
                 }
                 number = number.saturating_add(1);
-                (file, size) = (self.open(number)?, 0);
+                (file, size) = (self.open(&self.journal.path(number))?, 0);
             }
             buffer.extend(record.as_ref().as_bytes());
             buffer.push(b'\n');
@@ -165,12 +175,35 @@ impl Writer<'_> {
         Ok(file)
     }
 
-    fn open(&self, segment: u64) -> io::Result<File> {
+    /// Deletes a segment, and keeps its records about what is still open.
+    fn delete(&self, segment: u64) -> io::Result<()> {
+        let path = self.journal.folder.join(OPEN_FILE);
+        let before = read_from(&path, 0).unwrap_or_default();
+        let deleted = self.journal.bytes(segment, 0).unwrap_or_default();
+        let after = open::select(lines(&before).chain(lines(&deleted)));
+        let is_stored = after == before || self.replace(&path, &after).is_ok();
+        fs::remove_file(self.journal.path(segment))?;
+        // A full disk has room now.
+        if is_stored { Ok(()) } else { self.replace(&path, &after) }
+    }
+
+    fn replace(&self, path: &Path, bytes: &[u8]) -> io::Result<()> {
+        let new = path.with_extension("new");
+        // A power cut may have left one.
+        let _ = fs::remove_file(&new);
+        let mut file = self.open(&new)?;
+        file.write_all(bytes)?;
+        file.sync_data()?;
+        fs::rename(new, path)?;
+        self.folder.sync_all()
+    }
+
+    fn open(&self, path: &Path) -> io::Result<File> {
         let mut options = OpenOptions::new();
         options.read(true).append(true).create(true).mode(0o600);
         // Root writes here too, and must not follow a link that the cluster user made.
         options.custom_flags(rustix::fs::OFlags::NOFOLLOW.bits().cast_signed());
-        let file = options.open(self.journal.path(segment))?;
+        let file = options.open(path)?;
         let (folder, own) = (self.folder.metadata()?, file.metadata()?);
         if own.len() == 0 && rustix::process::geteuid().is_root() {
             fchown(&file, Some(folder.uid()), Some(folder.gid()))?;

@@ -7,6 +7,8 @@ mod location;
 mod order;
 mod ticket;
 
+use std::sync::Arc;
+
 use ecow::EcoString;
 use xml::Element;
 
@@ -28,6 +30,22 @@ pub struct Location {
     pub probe_mode: ProbeMode,
     /// Derived from node health. `id` is then the name of the health strategy.
     pub health: bool,
+    pub(crate) rule: Option<Arc<LocationRule>>,
+}
+
+/// The rule that selected the nodes of a [`Location`]. Only explanations evaluate it again.
+#[derive(Debug)]
+pub(crate) struct LocationRule {
+    pub xml: Element,
+    /// The captures of `rsc-pattern`.
+    pub submatches: Vec<EcoString>,
+}
+
+impl Location {
+    /// `None` if it does not apply to the node.
+    pub(crate) fn score_on(&self, node: NodeIx) -> Option<i32> {
+        self.nodes.iter().find(|it| it.0 == node).map(|it| it.1)
+    }
 }
 
 /// A preference for running two resources together or apart.

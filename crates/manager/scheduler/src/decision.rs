@@ -1,5 +1,6 @@
 //! Describes a plan for the journal of events.
 
+mod causes;
 mod settled;
 #[cfg(test)]
 mod tests;
@@ -8,7 +9,7 @@ mod twice;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use events::{EventData, Provision, Ran, Step};
+use events::{Cause, EventData, Provision, Ran, Step};
 use xml::Element;
 
 use crate::held::{Busy, Held};
@@ -39,6 +40,7 @@ impl Decision {
     /// `cib` is the input of `plan`.
     pub fn of(plan: &Plan, cib: &Element) -> Decision {
         let mut decision = Decision::of_items(&plan.changes);
+        let causes = causes::add(plan, &mut decision.steps);
         decision.twice = twice::find(plan.cluster(), cib);
         decision.settled = settled::event(plan);
         for step in &mut decision.steps {
@@ -50,12 +52,19 @@ impl Decision {
         }
         decision.twice.retain(|(id, _)| !cib::jobs::is_being_adopted(cib, id));
         if !decision.steps.is_empty() {
+            // The causes have made the reasons longer.
+            decision.limit_steps();
             let cluster = plan.cluster();
             let input = Input { now: cluster.now, ..Input::default() };
             let revived = with_lost_nodes(cluster, cib).map(|cib| crate::status(&cib, input));
-            decision.ran = ran(revived.as_deref().unwrap_or(cluster), &decision.steps);
+            decision.ran = ran(revived.as_deref().unwrap_or(cluster), &decision.steps, &causes);
         }
         decision
+    }
+
+    /// Whether the same CIB would have given another plan earlier.
+    pub fn depends_on_time(&self) -> bool {
+        self.ran.iter().any(|it| matches!(it.cause, Some(Cause::Date | Cause::MoveEnded)))
     }
 
     /// Notes which steps wait for the `busy` actions of earlier transitions.
@@ -70,6 +79,10 @@ impl Decision {
                 step.reason = Some(format!("{other}waits for an action of {resource} on {node}"));
             }
         }
+        self.limit_steps();
+    }
+
+    fn limit_steps(&mut self) {
         let (steps, omitted) = within_limit(self.steps.drain(..));
         (self.steps, self.omitted) = (steps, self.omitted.saturating_add(omitted));
     }
@@ -144,7 +157,7 @@ pub fn with_lost_nodes(cluster: &Cluster, cib: &Element) -> Option<Arc<Element>>
     Some(Arc::new(cib))
 }
 
-fn ran(cluster: &Cluster, steps: &[Step]) -> Vec<Ran> {
+fn ran(cluster: &Cluster, steps: &[Step], causes: &BTreeMap<String, Cause>) -> Vec<Ran> {
     let named: BTreeSet<&str> =
         steps.iter().filter_map(|step| step.resource.as_deref()).map(base_id).collect();
     let mut all: BTreeMap<&str, Ran> = BTreeMap::new();
@@ -158,7 +171,13 @@ fn ran(cluster: &Cluster, steps: &[Step]) -> Vec<Ran> {
         } else {
             Provision::Started
         };
-        let new = || Ran { resource: (*id).into(), nodes: Vec::new(), provision };
+        let new = || Ran {
+            resource: (*id).into(),
+            nodes: Vec::new(),
+            provision,
+            service: cluster.group_of(rsc).map(ToString::to_string),
+            cause: causes.get(*id).copied(),
+        };
         let nodes = &mut all.entry(id).or_insert_with(new).nodes;
         if provision != Provision::Promoted || r.orig_role == Role::Promoted {
             nodes.extend(r.active.iter().map(|node| cluster.nodes[*node].name.to_string()));
@@ -166,8 +185,8 @@ fn ran(cluster: &Cluster, steps: &[Step]) -> Vec<Ran> {
     }
     let mut size = 0;
     let fits = |it: &Ran| {
-        size +=
-            OVERHEAD + it.resource.len() + it.nodes.iter().map(|it| it.len() + 3).sum::<usize>();
+        let names = it.nodes.iter().chain(&it.service).chain([&it.resource]);
+        size += OVERHEAD + names.map(|it| it.len() + 3).sum::<usize>();
         size <= RAN_MAX
     };
     all.into_values().take_while(fits).collect()

@@ -6,10 +6,12 @@
 //! each [`Source`](crate::trace::Source) are in `explain/words.rs`.
 
 mod action;
+pub(crate) mod cause;
 mod choice;
 pub mod json;
 mod node;
 mod resource;
+mod rule;
 pub mod text;
 mod words;
 

@@ -1,6 +1,8 @@
 //! Rules and the name/value blocks they guard. Source: `spec/scheduler-unpack.md` §2–3,
 //! `spec/cib.md` §14.
 
+mod findings;
+
 use std::cell::Cell;
 use std::cmp::Ordering;
 
@@ -11,6 +13,8 @@ use xml::Element;
 
 use crate::model::Attrs;
 use crate::text::{self, parse_interval, scan_int};
+pub use findings::depends_on_time_zone;
+pub(crate) use findings::{Finding, attribute_value, findings};
 
 /// The context in which a rule is evaluated.
 #[derive(Default)]
@@ -54,31 +58,38 @@ impl RuleInput<'_> {
 
 /// True if the rule passes.
 pub fn passes(rule: &Element, input: &RuleInput<'_>) -> bool {
-    if rule.id().is_none() {
-        return false;
-    }
-    let any = match rule.get("boolean-op") {
-        None => false,
-        Some(op) if op.eq_ignore_ascii_case("and") => false,
-        Some(op) if op.eq_ignore_ascii_case("or") => true,
-        Some(_) => return false,
-    };
+    let Some(any) = needs_only_one(rule) else { return false };
     let mut conditions = 0;
     for condition in rule.children() {
-        let passed = match condition.name() {
-            "rule" => passes(condition, input),
-            "expression" => condition.id().is_some() && attribute_passes(condition, input),
-            "date_expression" => condition.id().is_some() && date_passes(condition, input),
-            "rsc_expression" => condition.id().is_some() && agent_passes(condition, input),
-            "op_expression" => condition.id().is_some() && op_passes(condition, input),
-            _ => continue,
-        };
+        let Some(passed) = condition_passes(condition, input) else { continue };
         conditions += 1;
         if passed == any {
             return any;
         }
     }
     conditions == 0 || !any
+}
+
+/// Whether one condition that passes is enough. `None` if the rule is invalid.
+fn needs_only_one(rule: &Element) -> Option<bool> {
+    rule.id()?;
+    match rule.get("boolean-op") {
+        None => Some(false),
+        Some(op) if op.eq_ignore_ascii_case("and") => Some(false),
+        Some(op) => op.eq_ignore_ascii_case("or").then_some(true),
+    }
+}
+
+/// `None` if the element is not a condition.
+fn condition_passes(condition: &Element, input: &RuleInput<'_>) -> Option<bool> {
+    Some(match condition.name() {
+        "rule" => passes(condition, input),
+        "expression" => condition.id().is_some() && attribute_passes(condition, input),
+        "date_expression" => condition.id().is_some() && date_passes(condition, input),
+        "rsc_expression" => condition.id().is_some() && agent_passes(condition, input),
+        "op_expression" => condition.id().is_some() && op_passes(condition, input),
+        _ => return None,
+    })
 }
 
 /// Replaces `%0` to `%9`.
@@ -244,27 +255,34 @@ fn date_passes(condition: &Element, input: &RuleInput<'_>) -> bool {
             false
         }
         "date_spec" => condition.child("date_spec").is_some_and(|spec| {
-            let fields = DateTime { epoch: now, offset: input.local_offset }.fields();
-            [
-                ("years", fields.year),
-                ("months", fields.month),
-                ("monthdays", fields.day),
-                ("hours", fields.hour),
-                ("minutes", fields.minute),
-                ("seconds", fields.second),
-                ("yeardays", fields.yearday),
-                ("weekyears", fields.weekyear),
-                ("weeks", fields.week),
-                ("weekdays", fields.weekday),
-            ]
-            .into_iter()
-            .filter_map(|(name, value)| Some((spec.get(name)?, value)))
-            .all(|(range, value)| {
+            spec_fields(spec, input).all(|(_, range, value)| {
                 in_range(range, value) || input.is_pacemaker_2 && !is_range(range)
             })
         }),
         _ => false,
     }
+}
+
+/// Each field that a `date_spec` sets, with its range and its current value.
+fn spec_fields<'a>(
+    spec: &'a Element,
+    input: &RuleInput<'_>,
+) -> impl Iterator<Item = (&'static str, &'a str, i64)> + use<'a> {
+    let fields = DateTime { epoch: input.now, offset: input.local_offset }.fields();
+    [
+        ("years", fields.year),
+        ("months", fields.month),
+        ("monthdays", fields.day),
+        ("hours", fields.hour),
+        ("minutes", fields.minute),
+        ("seconds", fields.second),
+        ("yeardays", fields.yearday),
+        ("weekyears", fields.weekyear),
+        ("weeks", fields.week),
+        ("weekdays", fields.weekday),
+    ]
+    .into_iter()
+    .filter_map(|(name, value)| Some((name, spec.get(name)?, value)))
 }
 
 fn has_invalid_field(duration: &Element) -> bool {

@@ -187,6 +187,13 @@ impl Cluster {
         })
     }
 
+    /// The id of the top-level group that a resource is, or is a part of. `quorate service` manages
+    /// such a group, and reports name it in place of its parts.
+    pub fn group_of(&self, rsc: RscIx) -> Option<&EcoString> {
+        let top = &self.rscs[self.lineage(rsc).last()?];
+        (top.variant == Variant::Group).then_some(&top.id)
+    }
+
     /// A resource and its ancestors.
     pub fn lineage(&self, rsc: RscIx) -> impl Iterator<Item = RscIx> + Clone {
         std::iter::successors(Some(rsc), |it| self.rscs[*it].parent)

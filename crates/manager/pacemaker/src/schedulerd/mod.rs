@@ -192,7 +192,7 @@ impl Core {
         }
         let saving = if wrap == 0 {
             SaveDecision::Skip
-        } else if same {
+        } else if same && !decision.depends_on_time() {
             SaveDecision::Unchanged
         } else {
             SaveDecision::Save { series, wrap }

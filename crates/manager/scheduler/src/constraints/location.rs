@@ -1,10 +1,12 @@
 //! Location constraints and node health. Source: `spec/scheduler-constraints.md` §2 and §3.
 
+use std::sync::Arc;
+
 use ecow::EcoString;
 use regex_lite::Regex;
 use xml::Element;
 
-use super::{Location, Target};
+use super::{Location, LocationRule, Target};
 use crate::ids::{Allowed, LocIx, NodeIx, ProbeMode, RscIx};
 use crate::model::{Role, Severity, Variant};
 use crate::rules::{RuleInput, expand_submatches, passes};
@@ -41,6 +43,7 @@ impl Scheduler {
                     role: Role::Unknown,
                     probe_mode: ProbeMode::Always,
                     health: true,
+                    rule: None,
                 });
             }
         }
@@ -53,6 +56,7 @@ impl Scheduler {
         nodes: Vec<(NodeIx, i32)>,
         role: Role,
         probe_mode: ProbeMode,
+        rule: Option<LocationRule>,
     ) {
         if probe_mode == ProbeMode::Exclusive {
             self.cluster.rscs[rsc].exclusive_probes = true;
@@ -64,6 +68,7 @@ impl Scheduler {
             role,
             probe_mode,
             health: false,
+            rule: rule.map(Arc::new),
         });
     }
 
@@ -169,7 +174,7 @@ impl Scheduler {
             };
             let Some(node) = self.cluster.find_node(Some(node), Some(node)) else { return };
             let Some(role) = read_role(role.or_else(|| xml.get("role"))) else { return };
-            self.new_location(id, rsc, vec![(node, score)], role, probe_mode);
+            self.new_location(id, rsc, vec![(node, score)], role, probe_mode, None);
             return;
         }
         if let Some(rule) = xml.child("rule") {
@@ -178,7 +183,8 @@ impl Scheduler {
                 return;
             };
             let nodes = self.nodes_by_rule(rule, rsc, submatches);
-            self.new_location(id, rsc, nodes, role, probe_mode);
+            let rule = LocationRule { xml: rule.clone(), submatches: submatches.to_vec() };
+            self.new_location(id, rsc, nodes, role, probe_mode, Some(rule));
         }
     }
 

@@ -1,3 +1,5 @@
+mod causes;
+
 use super::*;
 use crate::PlanOptions;
 
@@ -52,6 +54,22 @@ fn only_results_of_agents_show_that_a_resource_runs_twice() {
         (WEB, [("migrate_to", 1, 0), ("monitor", 7, 0)]),
     ] {
         assert_eq!(plan(&cib(resources, last)).1.twice, [], "{resources} {last:?}");
+    }
+}
+
+#[test]
+fn more_promoted_instances_than_allowed_run_twice() {
+    let clone = |max: u32| {
+        format!(
+            "<clone id='all'><meta_attributes id='m'><nvpair id='p' name='promotable' value='true'/>\
+             <nvpair id='x' name='promoted-max' value='{max}'/></meta_attributes>{WEB}</clone>"
+        )
+    };
+    let (promoted, found) = (("promote", 0, 0), ("monitor", 8, 0));
+    for (max, last, count) in
+        [(1, [promoted, found], 1), (2, [promoted, found], 0), (1, [promoted, promoted], 0)]
+    {
+        assert_eq!(plan(&cib(&clone(max), last)).1.twice.len(), count, "{max} {last:?}");
     }
 }
 

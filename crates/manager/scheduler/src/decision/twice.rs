@@ -1,15 +1,48 @@
 //! Finds the resources that run on several nodes. The scheduler also treats a failed probe or an
 //! interrupted migration that way, but only an agent's result proves it.
 
+use std::collections::BTreeMap;
+
 use cib::history::{Code, Entry, ExecStatus, Task, cmp_calls};
 use xml::Element;
 
 use crate::Cluster;
 use crate::ids::RscIx;
+use crate::model::Role;
+use crate::text::base_id;
 
 /// Each resource with its nodes.
 pub(super) fn find(cluster: &Cluster, cib: &Element) -> Vec<(String, Vec<String>)> {
-    cluster.primitives().filter_map(|rsc| copies(cluster, cib, rsc)).collect()
+    let promoted = cluster.rscs.ids().flat_map(|rsc| promoted_copies(cluster, cib, rsc));
+    cluster.primitives().filter_map(|rsc| copies(cluster, cib, rsc)).chain(promoted).collect()
+}
+
+/// The primitives of an anonymous clone that are promoted on more nodes than it allows.
+fn promoted_copies(cluster: &Cluster, cib: &Element, rsc: RscIx) -> Vec<(String, Vec<String>)> {
+    let clone = &cluster.rscs[rsc];
+    if !clone.promotable || !cluster.is_anonymous_clone(rsc) {
+        return Vec::new();
+    }
+    let mut all: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+    let leaves = cluster.leaves(rsc);
+    for r in leaves.iter().map(|it| &cluster.rscs[*it]).filter(|it| it.orig_role == Role::Promoted)
+    {
+        let nodes = r.active.iter().map(|it| &cluster.nodes[*it]).filter(|it| it.online);
+        all.entry(base_id(&r.id)).or_default().extend(nodes.map(|it| it.name.to_string()));
+    }
+    // The cluster itself may have promoted them all, under a higher `promoted-max`.
+    let is_unexpected =
+        |it: &Entry<'_>| it.code() == Some(Code::Promoted) && it.expected() != it.code();
+    all.retain(|id, nodes| {
+        nodes.sort();
+        nodes.len() > usize::try_from(clone.clone.promoted_max).unwrap_or(0).max(1)
+            && nodes
+                .iter()
+                .filter_map(|it| history(cib, it, id))
+                .flatten()
+                .any(|it| is_unexpected(&it))
+    });
+    all.into_iter().map(|(id, nodes)| (id.into(), nodes)).collect()
 }
 
 fn copies(cluster: &Cluster, cib: &Element, rsc: RscIx) -> Option<(String, Vec<String>)> {

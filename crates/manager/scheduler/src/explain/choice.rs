@@ -1,7 +1,7 @@
 //! Explains a resource's score on each node, why it has no node, and whether it is promoted.
 
 use super::words::{list, score_term, unusable, why_stopped};
-use super::{NodeView, PromotionView, Term};
+use super::{NodeView, PromotionView, Term, rule};
 use crate::ids::{NodeIx, RscIx};
 use crate::score::{self, INFINITY};
 use crate::trace::{
@@ -58,16 +58,18 @@ fn node_view(plan: &Plan, rsc: RscIx, node: NodeIx, decision: Option<&Decision>)
             lost_by: None,
         })
     });
-    let terms = score_terms(plan, rsc, node);
+    let mut terms = score_terms(plan, rsc, node);
+    let unmet = rule::unmet(plan, rsc, node, candidate.as_ref().map(|it| it.score));
     let (verdict, text) = match &candidate {
         _ if chosen == Some(node) => ("chosen", "chosen".to_owned()),
         None if plan.cluster.options.symmetric => {
             ("not-considered", "not considered for this resource".to_owned())
         }
-        None => (
-            "not-considered",
-            "no location constraint allows it (symmetric-cluster=false)".to_owned(),
-        ),
+        None => {
+            let why = unmet.first().map(|it| format!(": {}", it.text)).unwrap_or_default();
+            let text = format!("no location constraint allows it (symmetric-cluster=false){why}");
+            ("not-considered", text)
+        }
         Some(Candidate { unusable: Some(why), .. }) => {
             ("unusable", format!("the node {}", unusable(*why)))
         }
@@ -77,6 +79,7 @@ fn node_view(plan: &Plan, rsc: RscIx, node: NodeIx, decision: Option<&Decision>)
         }
         Some(candidate) => ("possible", why_not_chosen(&plan.cluster, candidate, chosen, decision)),
     };
+    terms.extend(unmet);
     NodeView {
         node: plan.cluster.node_name(node),
         score: candidate.map(|c| c.score),
@@ -169,7 +172,12 @@ pub(super) fn promotion_view(plan: &Plan, rsc: RscIx) -> Option<PromotionView> {
                 }
                 PromotionSource::Location(ix) => {
                     let id = plan.constraints[*ix].id.to_string();
-                    let text = format!("location constraint {id} for the promoted role");
+                    let found = plan
+                        .assignments
+                        .node(rsc)
+                        .map(|node| rule::of_location(&plan.cluster, &plan.constraints[*ix], node));
+                    let why = rule::because(&found.unwrap_or_default());
+                    let text = format!("location constraint {id} for the promoted role{why}");
                     ("location", Some(id), text)
                 }
                 PromotionSource::Colocation(ix) => {
@@ -206,11 +214,14 @@ pub(crate) fn why_unmanaged(state: &Cluster, rsc: RscIx) -> String {
         return format!("node {} is in maintenance mode", state.nodes[*node].name);
     }
     if r.blocked {
+        let retry = match state.group_of(rsc) {
+            Some(service) => format!("quorate service retry {service}"),
+            None => format!("crm resource cleanup {}", state.printable_id(rsc)),
+        };
         return format!(
             "it is blocked by a failure (on-fail=block, or a failed stop on a node that cannot \
              be fenced), by multiple-active=block, or by a lost ticket (loss-policy=freeze); \
-             after a failure, fix the cause, then run crm resource cleanup {}",
-            state.printable_id(rsc)
+             after a failure, fix the cause, then run {retry}"
         );
     }
     let mut at = Some(rsc);

@@ -206,6 +206,10 @@ fn primitive_summary(plan: &Plan, rsc: RscIx, on: Option<NodeIx>) -> Vec<String>
         }
         (Some(node), Some(_)) => summary.extend(summary_without_move(plan, rsc, node)),
     }
+    if let Some(from) = current.filter(|from| assigned.is_some_and(|to| to != *from)) {
+        let cause = super::cause::find(plan, rsc, from, assigned);
+        summary.extend(cause.map(|(_, why)| format!("The cause: {why}.")));
+    }
     if let Some(choice) = why_chosen(plan, rsc) {
         summary.push(choice);
     }

@@ -1,6 +1,6 @@
 //! The phrases that describe where scores and orderings come from.
 
-use super::{Term, WaitReason};
+use super::{Term, WaitReason, rule};
 use crate::constraint_table::Side;
 use crate::ids::{ColIx, LocIx, NodeIx, RscIx};
 use crate::model::Role;
@@ -55,7 +55,7 @@ pub(super) fn score_term(plan: &Plan, c: &Contribution) -> Term {
                 _ => "initial score".into(),
             };
         }
-        Source::Location(ix) => location_term(plan, *ix, c.rsc, &mut term),
+        Source::Location(ix) => location_term(plan, *ix, c, &mut term),
         Source::Stickiness => {
             term.source = "stickiness";
             term.text = "it runs there already (resource-stickiness)".into();
@@ -80,10 +80,12 @@ pub(super) fn score_term(plan: &Plan, c: &Contribution) -> Term {
             let reason = last_exit_reason(&plan.cluster, *failed, node)
                 .map(|it| format!(" (\"{it}\")"))
                 .unwrap_or_default();
-            term.text = format!(
-                "{rsc} {how_often}{limit}{reason}; once the cause is gone: crm_resource --cleanup \
-                 -r {rsc} -N {node}"
-            );
+            let retry = match plan.cluster.group_of(*failed) {
+                Some(service) => format!("quorate service retry {service}"),
+                None => format!("crm_resource --cleanup -r {rsc} -N {node}"),
+            };
+            term.text =
+                format!("{rsc} {how_often}{limit}{reason}; once the cause is gone: {retry}");
         }
         Source::Failure { op, rc, reason } => {
             term.source = "failed-operation";
@@ -116,11 +118,7 @@ pub(super) fn score_term(plan: &Plan, c: &Contribution) -> Term {
         Source::Ticket(ticket) => {
             term.source = "ticket";
             term.id = Some(ticket.to_string());
-            let state = match plan.cluster.tickets.get(ticket) {
-                Some(ticket) if ticket.granted => "in standby",
-                _ => "not granted to this cluster",
-            };
-            term.text = format!("ticket {ticket} is {state}");
+            term.text = rule::ticket(&plan.cluster, ticket);
         }
         Source::Discovery => {
             term.source = "discovery";
@@ -219,21 +217,26 @@ pub(super) fn why_stopped(state: &Cluster, rsc: RscIx) -> String {
         let role = state.rscs[current].meta.get("target-role");
         if role.is_some_and(|role| Role::parse(role) == Some(Role::Stopped)) {
             let id = state.printable_id(current);
-            return format!(
-                "{id} is disabled (target-role=Stopped); crm resource start {id} enables it"
-            );
+            if let Some((_, why)) = rule::disabling(state, current) {
+                return why;
+            }
+            let start = match state.group_of(current).filter(|it| **it == *id) {
+                Some(_) => "quorate service start",
+                None => "crm resource start",
+            };
+            return format!("{id} is disabled (target-role=Stopped); {start} {id} enables it");
         }
         at = state.rscs[current].parent;
     }
     "an operation failed and on-fail requires a stop, or its remote connection is lost".into()
 }
 
-fn location_term(plan: &Plan, ix: LocIx, rsc: RscIx, term: &mut Term) {
-    let location = &plan.constraints[ix];
+fn location_term(plan: &Plan, ix: LocIx, c: &Contribution, term: &mut Term) {
+    let (location, rsc) = (&plan.constraints[ix], c.rsc);
     let id = location.id.to_string();
     if location.health {
         term.source = "node-health";
-        term.text = format!("the node's health (node-health-strategy={id})");
+        term.text = rule::health(&plan.cluster, c.node);
         return;
     }
     term.source = "location";
@@ -263,7 +266,8 @@ fn location_term(plan: &Plan, ix: LocIx, rsc: RscIx, term: &mut Term) {
             Some(0) => "it may run there",
             _ => "it prefers the node",
         };
-        format!("{verb}: location constraint {id}{of}")
+        let why = rule::because(&rule::of_location(&plan.cluster, location, c.node));
+        format!("{verb}: location constraint {id}{of}{why}")
     };
     term.id = Some(id);
 }
