@@ -3,6 +3,7 @@
 
 use std::sync::Arc;
 
+use scheduler::rules::depends_on_time_zone;
 use status::coverage::{Coverage, Effect, Fenceability, Known, NodeCoverage, Risk, coverage};
 use status::problems::rules::{self, Checker};
 use status::problems::{Kind, Level, Problem, Severity, Votes, texts};
@@ -110,6 +111,7 @@ impl Review {
                 Agent::OtherAddress => Problem { severity: Severity::Warning, ..refusal(error) },
             });
         }
+        review.0.extend(local_dates(before, after));
         let mut changed = before.clone();
         if let Some(configuration) = after.child("configuration") {
             changed.child_or_new("configuration").clone_from(configuration);
@@ -177,6 +179,29 @@ impl Review {
             _ => Err(Refusal(obstacles)),
         }
     }
+}
+
+/// Warns about each new date expression that the DC reads in its own time zone.
+fn local_dates(before: &Element, after: &Element) -> Vec<Problem> {
+    fn all(cib: &Element) -> Vec<&Element> {
+        let all = cib.child("configuration").into_iter().flat_map(Element::descendants);
+        all.filter(|it| it.name() == "date_expression" && depends_on_time_zone(it)).collect()
+    }
+    let known = all(before);
+    let new = all(after).into_iter().filter(|it| known.iter().all(|old| old.id() != it.id()));
+    let warning = |expression: &Element| {
+        let remedy = match expression.child("date_spec") {
+            Some(_) => "",
+            None => ", or end the time with an offset, such as Z or +01:00",
+        };
+        let text = format!(
+            "The date expression {} uses the time zone of the DC, so another DC can stop or move \
+             resources. Give all nodes the same time zone{remedy}.",
+            expression.id().unwrap_or_default()
+        );
+        Problem::warning(Kind::ConfigurationWarning, text, "")
+    };
+    new.map(warning).collect()
 }
 
 fn same(one: &Risk, other: &Risk) -> bool {
@@ -277,6 +302,30 @@ mod tests {
         assert_eq!(counts(&cib("", &[("f", "")]), &cib("", &[])), (3, 0));
         assert_eq!(counts(&whole, &cib(OFF, &[])), (0, 0));
         assert_eq!(counts(&whole, &cib("", &[("g", ALL.1)])), (0, 0));
+    }
+
+    #[test]
+    fn a_new_date_without_a_time_zone_gets_a_warning() {
+        let with = |date: &str| {
+            let rule =
+                format!("<cib><configuration><rule id='r'>{date}</rule></configuration></cib>");
+            xml::parse(&rule).unwrap()
+        };
+        for (date, count) in [
+            ("operation='gt' start='2030-01-01 08:00:00'>", 1),
+            ("operation='gt' start='2030-01-01 08:00:00 +01:00'>", 0),
+            ("operation='lt' end='2030-01-01T08:00:00Z'>", 0),
+            ("operation='date_spec'><date_spec id='s' hours='9-16'/>", 1),
+        ] {
+            let after = with(&format!("<date_expression id='d' {date}</date_expression>"));
+            let warnings = Review::of(&with(""), &after, None).warnings();
+            assert_eq!(
+                warnings.iter().filter(|it| it.contains("time zone")).count(),
+                count,
+                "{date}"
+            );
+            assert_eq!(local_dates(&after, &after), []);
+        }
     }
 
     #[test]
