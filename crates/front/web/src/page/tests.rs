@@ -333,6 +333,8 @@ async fn the_timeline_shows_the_downtime_and_the_gaps() {
                     resource: "web".into(),
                     nodes: vec!["n2".into()],
                     provision: events::Provision::Started,
+                    service: None,
+                    cause: None,
                 }],
             },
         ),

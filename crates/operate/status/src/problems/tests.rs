@@ -412,7 +412,12 @@ fn a_resource_that_is_active_twice() {
     assert_eq!(twice(&meta("web", "multiple-active", "block")).lines(), [format!("act {text}")]);
     let mut over = Cluster::new("<primitive id='web' class='systemd' type='nginx'/>");
     let (nodes, at) = (vec!["n1".into(), "n2".into()], crate::model::Time::from_s(NOW));
-    over.observed.ran_twice.push(crate::incident::RanTwice { resource: "web".into(), nodes, at });
+    over.observed.ran_twice.push(crate::incident::RanTwice {
+        resource: "web".into(),
+        nodes,
+        at,
+        not_fenced: None,
+    });
     assert_eq!(over.lines()[0], "act multiple_active:web web ran on n1 and n2 at once.");
     assert!(over.problems()[0].help.contains("quorate doctor shows what starts nginx at boot"));
     let still = Cluster { observed: over.observed, ..twice("") };
