@@ -2,6 +2,7 @@
 //! on what to send, and delivers it. It runs on each node while the controller does, because some
 //! problems, such as a failed link, run no alert program and show on only one node.
 
+use std::collections::BTreeSet;
 use std::ops::ControlFlow::{self, Break, Continue};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
@@ -195,10 +196,13 @@ impl Process {
     }
 }
 
-/// Adds to the latest incident what is still wrong.
+/// Adds what is still wrong to the latest incident of each message.
 fn complete(incidents: &mut [Incident], view: &View, problems: &[Problem]) {
-    let Some(last) = incidents.last_mut() else { return };
-    last.still_wrong = Some(admin::history::incident::still_wrong(last, view));
+    let mut services = BTreeSet::new();
+    for last in incidents.iter_mut().rev().filter(|it| services.insert(it.service.clone())) {
+        last.still_wrong = Some(admin::history::incident::still_wrong(last, view));
+    }
+    let Some(last) = incidents.iter_mut().max_by_key(|it| it.service.is_none()) else { return };
     if problems.iter().any(|problem| problem.includes(Kind::QuorumAtRisk)) {
         last.summary += " No vote is left to spare.";
     }

@@ -6,10 +6,12 @@ use admin::source::CibLocation;
 use base::CrmExit;
 use base::text::escape_line;
 use cli::{Command, Parsed, value};
-use events::{At, Event, EventData, Filter, Kind};
+use events::{At, Cause, Event, EventData, Filter, Kind, Ran};
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
+use scheduler::text::base_id;
 use serde_json::json;
+use status::incident::input_at;
 
 use crate::output::{self, Fail, Out};
 
@@ -125,7 +127,7 @@ fn lines(events: &[Event], zone: &TimeZone) -> Vec<String> {
         lines.push(format!("{clock}  {kind:<8}  {}", event.text));
         let mut more = Vec::from_iter(event.data.says().map(|says| format!("message: {says}")));
         match &event.data {
-            EventData::Decision { steps, input, .. } => {
+            EventData::Decision { steps, input, ran, .. } => {
                 // List the steps only if the event's text cannot name them all.
                 let listed = steps.iter().filter(|_| steps.len() > events::NAMED_MAX);
                 more.extend(listed.map(ToString::to_string));
@@ -133,7 +135,18 @@ fn lines(events: &[Event], zone: &TimeZone) -> Vec<String> {
                     events.binary_search_by_key(&id, |other| other.id).ok().map(|at| &events[at])
                 });
                 more.extend(cause.map(|cause| format!("because: {}", cause.text)));
-                more.extend(input.as_ref().map(|input| format!("input: {}:{input}", event.node)));
+                // A rule's input has no event.
+                let is_ruled = |it: &&Ran| it.cause.is_some_and(|it| it != Cause::Unknown);
+                let reason = ran.iter().find(is_ruled).and_then(|ran| {
+                    let own = steps
+                        .iter()
+                        .filter(|it| it.resource.as_deref().map(base_id) == Some(&ran.resource));
+                    own.filter_map(|it| it.reason.as_ref()).next()
+                });
+                more.extend(reason.map(|reason| format!("because: {reason}")));
+                let input =
+                    input.as_ref().map(|it| input_at(&format!("{}:{it}", event.node), event.at));
+                more.extend(input.map(|input| format!("input: {input}")));
             }
             EventData::Resource { details, .. } => more.extend(details.iter().cloned()),
             _ => {}
@@ -201,7 +214,7 @@ mod tests {
                 "03:12:07.000  node      n2 is lost.",
                 "03:12:07.000  decision  Transition 4: fence n2 (peer is gone).",
                 "                        because: n2 is lost.",
-                "                        input: n1:pe-warn-0",
+                "                        input: n1:pe-warn-0@2026-12-23T03:12:07Z",
             ]
         );
     }

@@ -161,7 +161,7 @@ fn ran_twice() -> Vec<incident::RanTwice> {
     if events::Journal::local().read(&filter).is_ok_and(|it| incident::ran_twice(&it).is_empty()) {
         return Vec::new();
     }
-    incident::ran_twice(&timeline::read(&filter).unwrap_or_default().events)
+    incident::ran_twice(&timeline::read(&Filter::default()).unwrap_or_default().events)
 }
 
 fn check_daemons(observed: &mut Observed) {

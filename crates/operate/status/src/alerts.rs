@@ -29,7 +29,10 @@ const WAIT_LASTED: Duration = Duration::from_secs(60);
 const UNFINISHED_MAX_MS: i64 = OUTAGE_MAX_S * 1000;
 /// Older incidents are not sent.
 const INCIDENT_AGE_MAX_MS: u64 = 3_600_000;
+/// The limit on the incidents of one message.
 const INCIDENTS_MAX: usize = 5;
+/// The limit on the incidents that wait for their messages. The newest are kept.
+const UNSENT_MAX: usize = 50;
 
 /// What an alert sends.
 pub struct Subscription<'a> {
@@ -117,7 +120,7 @@ impl Sender {
         if let Some(since) = alert.incidents_since.filter(|_| is_wanted) {
             incidents = unsent(&journal(), alert.name, since, reading.at);
             self.is_journal_done = incidents.is_empty();
-            incidents.truncate(INCIDENTS_MAX);
+            incidents.drain(..incidents.len().saturating_sub(UNSENT_MAX));
         }
         let count = incidents.len();
         incidents.retain(|it| is_ready(it, reading.is_busy(), reading.at));
@@ -135,8 +138,10 @@ impl Sender {
         let (node, now, receiver) = (reading.node, reading.now, alert.receiver);
         ledger.take_over(receiver, |other| other == node || reading.view.has_joined(other));
         self.failed_at.take_if(|at| now.since(*at) >= AFTER_FAILURE);
+        let unsent = selection.incidents.iter().filter(|it| !ledger.has_incident(it, reading.at.0));
+        let (incidents, has_more) = next_message(unsent);
         self.deadline = now
-            + match (self.failed_at, selection.is_waiting, reading.is_busy()) {
+            + match (self.failed_at, selection.is_waiting || has_more, reading.is_busy()) {
                 (None, true, _) => RECHECK,
                 (None, false, true) => DELAY,
                 _ => IDLE,
@@ -156,7 +161,7 @@ impl Sender {
                     Level::Watch => !selection.is_waiting,
                 }
         };
-        let due = Due { receiver, is_selected: &is_selected, incidents: &selection.incidents };
+        let due = Due { receiver, is_selected: &is_selected, incidents: &incidents };
         ledger.decide(reading.problems, &due, node, reading.at.0)
     }
 
@@ -179,6 +184,17 @@ impl Reading<'_> {
     fn is_busy(&self) -> bool {
         self.problems.iter().any(|problem| problem.level == Level::Wait)
     }
+}
+
+/// The incidents of the next message, and whether others remain. Each service gets a message of its
+/// own, after the one about nodes and other resources.
+fn next_message<'a>(unsent: impl Iterator<Item = &'a Incident>) -> (Vec<Incident>, bool) {
+    let all = Vec::from_iter(unsent);
+    let first = all.iter().min_by_key(|it| it.service.is_some()).map(|it| &it.service);
+    let next = all.iter().filter(|it| Some(&it.service) == first).take(INCIDENTS_MAX);
+    let next = Vec::from_iter(next.map(|it| (*it).clone()));
+    let has_more = next.len() < all.len();
+    (next, has_more)
 }
 
 /// Whether to send the incident now. `is_busy` means that the cluster is solving a problem.
@@ -209,6 +225,24 @@ fn unsent(events: &[Event], name: &str, since: At, now: At) -> Vec<Incident> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn each_service_gets_its_own_message_after_that_of_a_node() {
+        let of = |name: &str| Incident {
+            service: (!name.is_empty()).then(|| name.into()),
+            ..Incident::default()
+        };
+        let (mut unsent, mut messages) = (Vec::from(["db", "dns", "", "db"].map(of)), Vec::new());
+        loop {
+            let (next, has_more) = next_message(unsent.iter());
+            unsent.retain(|it| !next.contains(it));
+            messages.push((next[0].service.clone().unwrap_or_default(), next.len()));
+            if !has_more {
+                break;
+            }
+        }
+        assert_eq!(messages, [(String::new(), 1), ("db".into(), 2), ("dns".into(), 1)]);
+    }
 
     #[test]
     fn an_incident_is_sent_after_two_minutes_although_its_attempts_continue() {

@@ -2,10 +2,12 @@
 //!
 //! It is derived from events alone, so the terminal, the page, the API, the metrics and alerts agree.
 //! `axis` puts the events on one time axis, `partitions` drops the view of nodes that were cut off,
-//! and `tracker` follows the services through the rest. `cause` finds out why each node failed.
+//! and `tracker` follows the services through the rest. `cause` finds out why each node failed, and
+//! `missed` whether a fencing hit its target.
 
 mod axis;
 mod cause;
+mod missed;
 mod partitions;
 mod remaining;
 #[cfg(test)]
@@ -16,7 +18,7 @@ mod twice;
 
 use std::collections::BTreeMap;
 
-use events::{At, Event};
+use events::{At, Event, EventData};
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -25,7 +27,7 @@ use crate::problems::{LostNode, Outage};
 use crate::words;
 pub use cause::{CauseKind, IncidentCause};
 pub use remaining::still_wrong;
-pub use text::{span, time_of_day};
+pub use text::{input_at, span, time_of_day};
 pub use twice::{RanTwice, ran_twice};
 
 /// Failures that belong together, and their consequences.
@@ -33,8 +35,10 @@ pub use twice::{RanTwice, ran_twice};
 pub struct Incident {
     /// The id of its first event.
     pub id: String,
-    /// The text of its first event.
+    /// What happened first.
     pub headline: String,
+    /// The top-level group that has failed. Null if a node or another resource has.
+    pub service: Option<String>,
     /// What failed, what moved and for how long it was down, in a few sentences.
     pub summary: String,
     /// The last sign of life of what failed first.
@@ -47,7 +51,8 @@ pub struct Incident {
     pub nodes: Vec<String>,
     pub failures: Vec<IncidentFailure>,
     pub fencing: Vec<IncidentFencing>,
-    /// Why each node was lost or fenced. A node adds its own records when it returns.
+    /// Why each node was lost or fenced, or why a healthy resource was stopped. A node adds its own
+    /// records when it returns.
     pub causes: Vec<IncidentCause>,
     /// The steps that the scheduler planned.
     pub decisions: Vec<String>,
@@ -56,8 +61,12 @@ pub struct Incident {
     /// The services that were down. A clone is down while no instance runs, a promotable one while
     /// none is promoted.
     pub services: Vec<Downtime>,
+    /// Like `services`, with each top-level group in place of its parts. It is down while any is.
+    pub by_service: Vec<Downtime>,
     /// The services that were still down from earlier incidents, which count their downtime.
     pub down_before: Vec<String>,
+    /// The services that went down during this incident, but count in another.
+    pub down_meanwhile: Vec<String>,
     /// `down_s` of each service.
     pub away_s: BTreeMap<String, Option<f64>>,
     /// The last configuration change, if it was made in the hour before.
@@ -73,13 +82,20 @@ pub struct Incident {
     /// clock step.
     #[serde(skip)]
     pub last_recorded: At,
+    /// When `transition` was planned, on the clock of its DC.
+    #[serde(skip)]
+    pub transition_at: Option<At>,
+    /// The top-level group of each resource in `down_before` and `down_meanwhile` that has one.
+    #[serde(skip)]
+    pub groups: BTreeMap<String, String>,
 }
 
 words! {
     /// `reset`: the node went down, and no other node noticed it. `action`: an operation failed.
     /// `ran_twice`: a resource ran on several nodes at once; there is one entry for each of them.
+    /// `stopped`: the scheduler stopped, moved or demoted a healthy resource without an order.
     FailureKind { Lost = "lost", Reset = "reset", NoQuorum = "no_quorum", Action = "action",
-        RanTwice = "ran_twice", }
+        RanTwice = "ran_twice", Stopped = "stopped", }
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
@@ -87,6 +103,9 @@ pub struct IncidentFailure {
     pub kind: FailureKind,
     pub node: String,
     pub resource: Option<String>,
+    /// The top-level group of `resource`.
+    pub service: Option<String>,
+    /// The operation. For the kind `stopped`: `stop`, `move` or `demote`.
     pub task: Option<String>,
     /// The last sign of life.
     pub since: Time,
@@ -111,6 +130,8 @@ pub struct IncidentFencing {
     pub failed_attempts: u32,
     /// True if no success is recorded, and it is no longer needed.
     pub abandoned: bool,
+    /// Whether the node has reported, after its next boot, that it went down during the fencing.
+    pub went_down: bool,
     /// Whether the node has joined again.
     pub back: bool,
 }
@@ -137,7 +158,8 @@ pub struct Downtime {
 
 /// The incidents, oldest first. `events` must be in causal order.
 pub fn all(events: &[Event]) -> Vec<Incident> {
-    let (mut axis, mut tracker) = (axis::Axis::default(), tracker::Tracker::default());
+    let (mut axis, mut tracker) =
+        (axis::Axis::default(), tracker::Tracker::new(first_groups(events)));
     let mut evidence = cause::Evidence::default();
     for (event, is_cut_off) in events.iter().zip(partitions::cut_off(events)) {
         let time = axis.place(event);
@@ -147,6 +169,17 @@ pub fn all(events: &[Event]) -> Vec<Incident> {
         }
     }
     tracker.into_incidents(&evidence)
+}
+
+/// The group of each resource in the first decision that names one. A failure precedes the decision
+/// about it, which may be the first.
+fn first_groups(events: &[Event]) -> BTreeMap<String, String> {
+    let ran = events.iter().rev().flat_map(|event| match &event.data {
+        EventData::Decision { ran, .. } => &ran[..],
+        _ => &[],
+    });
+    let groups = ran.filter_map(|it| Some((&it.resource, it.service.as_ref()?)));
+    BTreeMap::from_iter(groups).into_iter().map(|(id, group)| (id.clone(), group.clone())).collect()
 }
 
 /// The nodes that were lost or fenced in these incidents and have not returned.

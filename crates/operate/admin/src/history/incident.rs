@@ -8,13 +8,13 @@ use scheduler::explain::Subject;
 use scheduler::summary::Item;
 use scheduler::text::scan_int;
 use scheduler::{Input, Plan, PlanOptions};
-use status::incident::{self, Incident, time_of_day};
+use status::incident::{self, FailureKind, Incident, time_of_day};
 use status::{Show, View, clock};
 use xml::Element;
 
 use super::records::Line;
 use super::timeline::{self, Unreachable};
-use super::transitions::Transition;
+use super::transitions::{Transition, of_decision};
 use crate::describe::summarize;
 use crate::source::CibLocation;
 use crate::undo;
@@ -111,15 +111,16 @@ pub fn last(
         Some(found) if found.transition.is_some() => found,
         // A DC that runs Pacemaker records no decision.
         Some(found) => match reconstructed().filter(|it| it.until >= found.since) {
-            Some(Incident { decisions, transition, .. }) => {
-                Incident { decisions, transition, ..found }
+            Some(Incident { decisions, transition, transition_at, .. }) => {
+                Incident { decisions, transition, transition_at, ..found }
             }
             None => found,
         },
     };
     found.still_wrong = evidence.current_cib().map(|cib| still_wrong(&found, &view_of(cib)));
-    let is_first = |it: &Transition| Some(it.title()) == found.transition;
-    let Some(first) = transitions.iter().rposition(is_first) else { return Some((found, None)) };
+    let decision = found.transition.as_deref().zip(found.transition_at);
+    let first = decision.and_then(|(title, at)| of_decision(transitions, title, at).ok());
+    let Some(first) = first else { return Some((found, None)) };
     let own = transitions[first..].iter().take(EARLIER_INPUTS_MAX).enumerate();
     let own = own.take_while(|(n, it)| *n == 0 || it.begun <= found.until.ms());
     let views: Vec<View> = own.filter_map(|(_, it)| evidence.input(it)).map(view_of).collect();
@@ -130,7 +131,9 @@ pub fn last(
         found.change =
             change.filter(|it| view.now - it.written <= RECENT_CHANGE_S).map(|it| it.line());
     }
-    Some((found, why(&views)))
+    // The cause of an interruption is the scheduler's reason.
+    let is_explained = found.failures.iter().any(|it| it.kind == FailureKind::Stopped);
+    Some((found, why(&views).filter(|_| !is_explained)))
 }
 
 fn view_of(document: Element) -> View {

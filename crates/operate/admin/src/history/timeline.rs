@@ -6,7 +6,7 @@ use std::io;
 use std::time::{Duration, Instant};
 
 use cib::ResultCode;
-use events::{Collection, Event, EventId, Filter, Journal};
+use events::{Collection, Event, EventData, EventId, Filter, Journal};
 use pacemaker_client::cib::{self as client, Live, Op, Request, call};
 use xml::Element;
 
@@ -74,7 +74,12 @@ pub fn read(filter: &Filter) -> Result<Timeline, String> {
 /// As for [`read`].
 pub fn read_masked(filter: &Filter) -> Result<Timeline, String> {
     let mut timeline = read(filter)?;
-    if timeline.events.iter().any(|event| event.data.says().is_some()) {
+    // The reason of a step may quote a node attribute.
+    let may_have_secret = |event: &Event| match &event.data {
+        EventData::Decision { ran, .. } => ran.iter().any(|it| it.cause.is_some()),
+        data => data.says().is_some(),
+    };
+    if timeline.events.iter().any(may_have_secret) {
         let secrets = crate::secrets::of_this_node();
         timeline.events.iter_mut().for_each(|event| secrets.redact_event(event));
     }

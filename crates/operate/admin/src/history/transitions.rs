@@ -3,6 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
+use events::At;
+
 use super::lines::{self, Counts, Event};
 use super::records::{Clock, Line, Node, Span, number_of};
 
@@ -115,14 +117,41 @@ pub enum NotFound {
     Index(i64),
     #[error("PE file {0} not found")]
     Name(String),
+    #[error(
+        "the scheduler input {0} of {1} is gone: the DC has used that name again. \
+         `quorate timeline` lists the decision while the journal of events has it"
+    )]
+    Replaced(String, At),
+}
+
+/// The DC saves and logs an input at most this long after its decision.
+const SAVED_WITHIN_MS: i64 = 5000;
+
+/// The position of the transition whose file is the input that `title` named at the time `at`.
+///
+/// # Errors
+/// There is none, or the file is a later input.
+pub fn of_decision(all: &[Transition], title: &str, at: At) -> Result<usize, NotFound> {
+    let last = all.iter().rposition(|it| it.title() == title);
+    let last = last.ok_or_else(|| NotFound::Name(title.into()))?;
+    // While the CIB does not change, the DC names the same input again.
+    let of_node = all[..=last].iter().rev().filter(|it| it.node == all[last].node);
+    let first = of_node.take_while(|it| it.name == all[last].name).last();
+    match first.is_some_and(|it| it.begun <= at.0.saturating_add(SAVED_WITHIN_MS)) {
+        true => Ok(last),
+        false => Err(NotFound::Replaced(title.into(), at)),
+    }
 }
 
 /// Finds a transition by its input's name (whole or partial, with or without the node), by its
 /// positive input number, or by an index counting back from the latest (0, -1, -2, …). If several
-/// match, returns the latest.
+/// match, returns the latest. `NODE:NAME@TIME` selects the input of the decision at that time.
 pub fn named<'a>(all: &'a [Transition], word: &str) -> Result<&'a Transition, NotFound> {
     if all.is_empty() {
         return Err(NotFound::None);
+    }
+    if let Some((title, Ok(at))) = word.rsplit_once('@').map(|(title, at)| (title, at.parse())) {
+        return of_decision(all, title, at).map(|found| &all[found]);
     }
     let number: Option<i64> = word.parse().ok();
     if let Some(back) = number.filter(|number| *number <= 0) {
@@ -145,6 +174,31 @@ mod tests {
     use super::*;
     use crate::history::records::Input;
     use jiff::tz::TimeZone;
+
+    #[test]
+    fn an_input_whose_name_was_used_again_is_gone() {
+        let transition = |(number, second): (u32, i64)| Transition {
+            node: "n1".into(),
+            name: format!("pe-input-{number}"),
+            file: None,
+            begun: second * 1000,
+            ended: None,
+            outcome: None,
+            tags: BTreeSet::new(),
+        };
+        let word = status::incident::input_at("n1:pe-input-1", At(100_400));
+        assert_eq!(word, "n1:pe-input-1@1970-01-01T00:01:40Z");
+        for (all, found) in [
+            (&[(1, 100), (2, 110)][..], Some(100)),
+            (&[(1, 100), (1, 900)], Some(900)),
+            (&[(1, 100), (0, 110), (1, 120)], None),
+            (&[(1, 120)], None),
+        ] {
+            let all = Vec::from_iter(all.iter().copied().map(transition));
+            let gone = NotFound::Replaced("n1:pe-input-1".into(), At(100_000));
+            assert_eq!(named(&all, &word).map(|it| it.begun / 1000), found.ok_or(gone));
+        }
+    }
 
     #[test]
     fn logs_and_inputs_give_transitions() {

@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet, HashSet};
 use serde::{Deserialize, Serialize};
 
 use crate::incident::Incident;
-use crate::problems::{Kind, Level, Problem};
+use crate::problems::{Kind, Level, Problem, Subject};
 
 const INCIDENT: &str = "incident:";
 /// Precedes the id of an incident that a pager got before it was over.
@@ -194,6 +194,13 @@ impl Ledger {
         self.problems.get(id)?.1.as_ref()
     }
 
+    /// Whether a node has claimed or sent the incident in the last hour.
+    pub fn has_incident(&self, incident: &Incident, now_ms: i64) -> bool {
+        self.problems.get(&id_of(incident)).is_some_and(|(at, reported)| {
+            reported.is_some() && at.0.abs_diff(now_ms) < HOUR_MS.unsigned_abs()
+        })
+    }
+
     fn certainly_reported(&self, id: &str) -> Option<&Reported> {
         self.reported(id).filter(|it| !it.level.ends_with(UNCERTAIN))
     }
@@ -265,13 +272,18 @@ impl Ledger {
             problem.level != Level::Watch
                 && matches!(problem.kind, Kind::NoQuorum | Kind::NoDc | Kind::NoFenceDevice)
         });
-        let ids: HashSet<&String> = problems.iter().map(|problem| &problem.id).collect();
+        // The problem of one part of a service may now be included in that of another.
+        let included = problems.iter().flat_map(|problem| &problem.consequences);
+        let included = included.filter(|(_, subject)| matches!(subject, Subject::Resource(_)));
+        let included = included.map(|(kind, subject)| format!("{}:{subject}", kind.word()));
+        let ids: HashSet<String> =
+            problems.iter().map(|it| it.id.clone()).chain(included).collect();
         let unavailable: HashSet<&String> =
             problems.iter().flat_map(|problem| &problem.unavailable).collect();
         let has_recovered = problems.iter().all(|problem| problem.level == Level::Watch);
         let open = self.problems.iter().filter_map(|(id, (_, old))| Some((id, old.as_ref()?)));
         open.filter(|(id, old)| {
-            !hides_others && !ids.contains(id) && !unavailable.contains(&old.subject)
+            !hides_others && !ids.contains(*id) && !unavailable.contains(&old.subject)
         })
         .filter(|(id, old)| old.is_visible_to(node) || has_recovered && id.starts_with(UNFINISHED))
         .map(|(id, old)| (id.clone(), old.clone()))
@@ -389,7 +401,6 @@ impl Ledger {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::problems::Subject;
 
     const ACT: &[Level] = &[Level::Act];
 

@@ -3,17 +3,18 @@
 
 use std::collections::BTreeMap;
 
-use events::{Event, EventData, NodeState};
+use events::{Cause, Event, EventData, NodeState};
 use serde::Serialize;
 use utoipa::ToSchema;
 
 use super::axis::{last_alive_on_axis, ms};
+use super::missed::Fencings;
 use super::{span, time_of_day};
 use crate::words;
 
 /// How far the times of one moment may differ: the token rests on an idle ring, the last sign of
 /// life is synced once a second, and clocks differ.
-const SLACK_MS: i64 = 3000;
+pub(super) const SLACK_MS: i64 = 3000;
 /// A node may have run this long after its last sign of life.
 const SYNC_MS: i64 = 1000;
 /// A node's trouble this long before its end may belong to that end.
@@ -23,10 +24,14 @@ const ENGINE: &str = "corosync";
 words! {
     /// `halted`: the host stopped at once. A power cut, a crash and a freeze that never ended leave
     /// the same records. `frozen`: the engine stood still, and continued. `network`: the node ran,
-    /// but was cut off. `decided`: the scheduler had a member fenced.
+    /// but was cut off. `decided`: the scheduler had a member fenced. `fencing_missed`: the node went
+    /// down when another was fenced. The kinds from `attribute` on say why a healthy resource was
+    /// stopped on the node.
     CauseKind { Unknown = "unknown", Halted = "halted", Frozen = "frozen", Network = "network",
         EngineEnded = "engine_ended", Unresponsive = "unresponsive",
-        Decided = "decided", }
+        Decided = "decided", FencingMissed = "fencing_missed", Attribute = "attribute",
+        Date = "date", Health = "health", Ticket = "ticket", MoveEnded = "move_ended",
+        FailuresExpired = "failures_expired", }
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
@@ -50,12 +55,38 @@ pub(super) struct Loss {
 }
 
 /// An event with its time on the axis.
-type Placed<'a> = (i64, &'a Event);
+pub(super) type Placed<'a> = (i64, &'a Event);
 
 #[derive(Default)]
 pub(super) struct Evidence<'a> {
     by_node: BTreeMap<&'a str, Vec<Placed<'a>>>,
     losses: Vec<Placed<'a>>,
+    fencings: Fencings<'a>,
+}
+
+/// Why a healthy resource was interrupted on a node. `reason` is that of the decision's step.
+pub(super) fn of_interruption(
+    what: &str,
+    node: &str,
+    cause: Cause,
+    reason: Option<&str>,
+) -> IncidentCause {
+    let kind = match cause {
+        Cause::Attribute => CauseKind::Attribute,
+        Cause::Date => CauseKind::Date,
+        Cause::Health => CauseKind::Health,
+        Cause::Ticket => CauseKind::Ticket,
+        Cause::MoveEnded => CauseKind::MoveEnded,
+        Cause::FailuresExpired => CauseKind::FailuresExpired,
+        Cause::Unknown => CauseKind::Unknown,
+    };
+    let text = match reason.filter(|_| kind != CauseKind::Unknown) {
+        Some(reason) => format!("The reason: {reason}"),
+        None => format!(
+            "Why {what} is unknown: no failure, rule or change that explains it is recorded"
+        ),
+    };
+    IncidentCause { node: node.into(), kind, text, evidence: Vec::new() }
 }
 
 pub(super) fn quote(event: &Event) -> String {
@@ -83,6 +114,7 @@ fn is_join((_, event): &Placed<'_>) -> bool {
 
 impl<'a> Evidence<'a> {
     pub(super) fn push(&mut self, event: &'a Event, time: i64) {
+        self.fencings.push(event, time);
         match event.data {
             EventData::Node { state: NodeState::Lost } => self.losses.push((time, event)),
             EventData::Node { state: NodeState::Online }
@@ -118,6 +150,7 @@ impl<'a> Evidence<'a> {
         let end = end.filter(|(alive, _)| back.is_none_or(|back| *alive < back));
         let failure = Failure { node, loss, since, own, end };
         let found = failure.engine_ended().or_else(|| failure.frozen());
+        let found = found.or_else(|| self.fencings.hit_instead(node, end.map_or(since, |it| it.0)));
         found.or_else(|| failure.cut_off(&self.losses)).or_else(|| failure.halted()).unwrap_or_else(
             || {
                 let why = match back.is_some() || end.is_some() {
@@ -132,6 +165,16 @@ impl<'a> Evidence<'a> {
                 )
             },
         )
+    }
+
+    /// For a node that went down at `alive`, and that no other node has recorded as lost.
+    pub(super) fn of_reset(&self, node: &str, alive: i64) -> Option<IncidentCause> {
+        self.fencings.hit_instead(node, alive)
+    }
+
+    /// For a node on which a second copy of a resource was found at `time`.
+    pub(super) fn of_second_copy(&self, node: &str, time: i64) -> Option<IncidentCause> {
+        self.fencings.survived(node, time)
     }
 
     /// For a node that was not lost before its fencing began. `decided` has the scheduler's reason,

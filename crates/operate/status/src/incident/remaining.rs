@@ -22,26 +22,43 @@ pub fn still_wrong(incident: &Incident, view: &View) -> Vec<String> {
     wrong.extend(missing_instances(view));
     let (placement, services) = (sched.placement(), sched.services().into_iter());
     let stopped = services.filter(|(id, exempt)| exempt.is_none() && placement.of(id).is_empty());
+    let name = |id: &str| {
+        let group = sched.find_resource(id).and_then(|rsc| sched.group_of(rsc));
+        group.map_or(id, |it| it.as_str()).to_owned()
+    };
+    // The first stopped part of a service keeps the later ones from running.
+    let mut stopped = Vec::from_iter(stopped.map(|(id, _)| id));
+    stopped.sort_by_cached_key(|id| {
+        let is_own = incident.service == Some(name(id));
+        (!is_own, name(id), sched.find_resource(id))
+    });
+    stopped.dedup_by_key(|id| name(id));
     // The earlier incident has reported the reason.
     let (earlier, stopped): (Vec<_>, Vec<_>) =
-        stopped.map(|(id, _)| id).partition(|id| incident.down_before.iter().any(|it| *id == **it));
-    wrong.extend(earlier.iter().map(|id| format!("{id} is still down from an earlier incident")));
+        stopped.into_iter().partition(|id| incident.down_before.iter().any(|it| *id == **it));
     if !stopped.is_empty() {
         let reasons =
             scheduler::not_running::reasons(&view.cib, build::input(&view.cib, view.now), &stopped);
-        wrong.extend(reasons.into_iter().map(|(id, why)| format!("{id} does not run: {why}")));
+        let line = |id| Some(format!("{} does not run: {}", name(id), reasons.get(id)?));
+        wrong.extend(stopped.iter().filter_map(|id| line(id.as_str())));
     }
+    let earlier = earlier.iter().map(|id| name(id));
+    wrong.extend(earlier.map(|name| format!("{name} is still down from an earlier incident")));
     for open in incident.services.iter().filter(|it| it.down_s.is_none()) {
         let r = sched.find_resource(&open.resource).map(|rsc| &sched.rscs[rsc]);
         if r.is_some_and(|r| !r.managed && (r.failed || r.active.is_empty())) {
-            wrong.push(format!("{} is down, and the cluster does not manage it", open.resource));
+            wrong.push(format!(
+                "{} is down, and the cluster does not manage it",
+                name(&open.resource)
+            ));
         }
     }
     if wrong.is_empty() {
         // These have a place, but may still be starting, or lack a promoted instance.
         let unavailable = crate::problems::unavailable(view).into_iter();
-        wrong.extend(unavailable.map(|id| format!("{id} is not available")));
+        wrong.extend(unavailable.map(|id| format!("{} is not available", name(&id))));
     }
+    wrong.dedup();
     wrong
 }
 

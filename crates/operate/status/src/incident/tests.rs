@@ -1,18 +1,20 @@
 use events::{
-    ActionResult, Clock, Draft, EventData, FencingResult, NodeState, Provision, Ran, Step,
+    ActionResult, Cause, Clock, Draft, EventData, FencingResult, NodeState, Provision, Ran, Step,
 };
 
 use super::*;
 
 mod causes;
 mod downtime;
+mod services;
 
 /// 2026-12-23 00:00:00 UTC
 const START_MS: i64 = 1_797_984_000_000;
 
 /// Each line is `SECOND RECORDER WHAT`. A decision's steps are `VERB:RESOURCE:NODE`, and
 /// `RESOURCE=NODE,NODE` says where a resource ran; `=` is `+=` if it is promotable. A step's
-/// reason follows as a fourth part, with `~` for a space.
+/// reason follows as a fourth part, with `~` for a space. `GROUP-PART` is a part of a service, and
+/// `!CAUSE` follows the nodes. `ordered` is a decision because of the event before it.
 fn events(lines: &str) -> Vec<Event> {
     let mut latest = events::EventId::default();
     let event = |line: &str| {
@@ -83,7 +85,12 @@ fn events(lines: &str) -> Vec<Event> {
                 let (target, action) = (target.into(), "reboot".into());
                 (words[1], EventData::Fencing { target, action, device: None, result, says: None })
             }
-            ["decide", ref parts @ ..] => (words[1], decision(parts)),
+            ["switched", target] => {
+                let (target, action, device) = (target.into(), "reboot".into(), Some("pdu".into()));
+                let result = FencingResult::Ok;
+                (words[1], EventData::Fencing { target, action, device, result, says: None })
+            }
+            ["decide" | "ordered", ref parts @ ..] => (words[1], decision(parts)),
             ["failed", "monitor", id, node] => {
                 (node, action(id, "monitor", ActionResult::Failed, 10.0))
             }
@@ -93,8 +100,10 @@ fn events(lines: &str) -> Vec<Event> {
         };
         let mut clock = Clock::new(words[1]);
         clock.observe(latest);
+        let because = (words[2] == "ordered").then_some(latest);
         latest = clock.issue(at(words[0]).0);
-        Draft { at: at(words[0]), ..Draft::new(data).on(node) }.into_event(latest, words[1])
+        Draft { at: at(words[0]), because, ..Draft::new(data).on(node) }
+            .into_event(latest, words[1])
     };
     lines.split(';').map(event).collect()
 }
@@ -109,16 +118,29 @@ fn decision(parts: &[&str]) -> EventData {
         if let Some((id, nodes)) = part.split_once('=') {
             let provision =
                 if id.ends_with('+') { Provision::Promoted } else { Provision::Started };
+            let (nodes, cause) = match nodes.split_once('!') {
+                Some((nodes, "ticket")) => (nodes, Some(Cause::Ticket)),
+                Some((nodes, _)) => (nodes, Some(Cause::Unknown)),
+                None => (nodes, None),
+            };
+            let service = id.split_once('-').map(|it| it.0.into());
             let nodes = nodes.split_terminator(',').map(Into::into).collect();
-            ran.push(Ran { resource: id.trim_end_matches('+').into(), nodes, provision });
+            ran.push(Ran {
+                resource: id.trim_end_matches('+').into(),
+                nodes,
+                provision,
+                service,
+                cause,
+            });
         } else if let [action, id, node, ref reason @ ..] = part.split(':').collect::<Vec<_>>()[..]
         {
             let resource = (!id.is_empty()).then(|| id.into());
+            let (from, node) = node.split_once('>').map_or((None, node), |it| (Some(it.0), it.1));
             let node = Some(node.into());
             steps.push(Step {
                 action: action.into(),
                 resource,
-                from: None,
+                from: from.map(Into::into),
                 node,
                 reason: reason.first().map(|it| it.replace('~', " ")),
             });

@@ -1,6 +1,6 @@
 //! An incident in words.
 
-use events::Step;
+use events::{At, Step};
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use scheduler::explain::list;
@@ -20,6 +20,12 @@ fn format_time(ms: i64, format: &str) -> String {
         |_| ms.to_string(),
         |at| at.to_zoned(TimeZone::system()).strftime(format).to_string(),
     )
+}
+
+/// Names a scheduler input for `crm history transition`. The DC uses each `title` again after some
+/// thousand inputs, so the time of the decision follows.
+pub fn input_at(title: &str, at: At) -> String {
+    format!("{title}@{}", Timestamp::from_second(at.0.div_euclid(1000)).unwrap_or_default())
 }
 
 /// Formats a duration: `1.4 s`, `26.0 s`, `3 min 20 s`, `2 h 5 min`, `3 days`.
@@ -75,9 +81,10 @@ pub(super) fn is_blocked(step: &Step) -> bool {
     step.reason.as_deref().is_some_and(|reason| reason.starts_with("blocked"))
 }
 
-/// One text for the steps with the same verb and the same nodes.
-pub(super) fn decisions(steps: &[Step]) -> Vec<String> {
-    let parts = |step: &Step| {
+/// One text for the steps with the same verb and the same nodes. `name` gives the service of a
+/// resource, which replaces several of its parts.
+pub(super) fn decisions<'a>(steps: &'a [Step], name: impl Fn(&'a str) -> &'a str) -> Vec<String> {
+    let parts = |step: &'a Step| {
         let place = match (&step.resource, &step.from, &step.node) {
             (Some(_), Some(from), Some(to)) => format!(" from {from} to {to}"),
             (Some(_), None, Some(node)) => format!(" on {node}"),
@@ -85,12 +92,38 @@ pub(super) fn decisions(steps: &[Step]) -> Vec<String> {
         };
         let note = if is_blocked(step) { ", which cannot be done" } else { "" };
         let object = step.resource.as_ref().or(step.node.as_ref());
-        ((step.action.clone(), place + note), object.cloned().unwrap_or_default())
+        ((step.action.clone(), place + note), object.map_or("", String::as_str))
     };
     let groups = grouped(steps.iter().map(parts)).into_iter();
-    groups
-        .map(|((verb, place), objects)| format!("{verb} {}{place}", abbreviate(&objects)))
-        .collect()
+    let text = |((verb, place), objects): ((String, String), Vec<&'a str>)| {
+        let services = grouped(objects.into_iter().map(|id| (name(id), id))).into_iter();
+        let shown =
+            services.map(|(service, parts)| if let [one] = parts[..] { one } else { service });
+        format!("{verb} {}{place}", abbreviate(&Vec::from_iter(shown.map(Into::into))))
+    };
+    groups.map(text).collect()
+}
+
+/// "web was stopped on n1", for a failure of the kind [`FailureKind::Stopped`].
+pub(super) fn interruption(failure: &IncidentFailure) -> String {
+    let name = failure.service.as_ref().or(failure.resource.as_ref()).map_or("", String::as_str);
+    let verb = match failure.task.as_deref() {
+        Some("move") => "moved away from",
+        Some("demote") => "demoted on",
+        _ => "stopped on",
+    };
+    format!("{name} was {verb} {}", failure.node)
+}
+
+/// The text of the first event, unless that names a part of a service or a whole decision.
+pub(super) fn headline(incident: &Incident) -> String {
+    match incident.failures.first().map(|it| (it, it.kind, &incident.service)) {
+        Some((first, FailureKind::Stopped, _)) => interruption(first) + ".",
+        Some((first, FailureKind::Action, Some(name))) => {
+            format!("{name} failed on {}.", first.node)
+        }
+        _ => incident.headline.clone(),
+    }
 }
 
 impl Downtime {
@@ -113,6 +146,9 @@ impl Incident {
         let end = match (failure.watchdog, fencing) {
             (Some(true), _) => " and reset by its watchdog".to_owned(),
             (_, Some(fencing)) if fencing.at.is_some() => " and fenced".to_owned(),
+            (_, Some(fencing)) if fencing.went_down => {
+                " and went down during its fencing".to_owned()
+            }
             (_, Some(fencing)) if fencing.abandoned => ", and no fencing is recorded".to_owned(),
             (_, Some(_)) => " and is not fenced yet".to_owned(),
             (_, None) => String::new(),
@@ -129,12 +165,14 @@ impl Incident {
                 let id = resource.as_deref().unwrap_or_default();
                 format!("{id} ran on {} at once", names(&Vec::from_iter(nodes)))
             }
+            (FailureKind::Stopped, ..) => format!("{}{when}", interruption(failure)),
             (_, Some(id), Some(task), Some(outcome)) if when.is_empty() => {
                 format!("{task} of {id} on {node}: {outcome}")
             }
-            (_, Some(id), Some(task), Some(outcome)) => {
-                format!("The {task} of {id} failed on {node}: {outcome}")
-            }
+            (_, Some(id), Some(task), Some(outcome)) => match &failure.service {
+                Some(name) => format!("{name} failed on {node}: {task} of {id}: {outcome}"),
+                None => format!("The {task} of {id} failed on {node}: {outcome}"),
+            },
             _ if when.is_empty() => "quorum was lost".into(),
             _ => "Quorum was lost".into(),
         }
@@ -150,6 +188,10 @@ impl Incident {
         let fenced =
             self.fencing.iter().filter(|it| !self.has_lost(&it.target)).map(|it| match it.at {
                 Some(at) => format!("{} was fenced{}", it.target, when(at)),
+                None if it.went_down => format!(
+                    "{} went down during its fencing, and booted before that was confirmed",
+                    it.target
+                ),
                 None if it.abandoned => {
                     format!("{} was to be fenced, but no success is recorded", it.target)
                 }
@@ -199,14 +241,34 @@ impl Incident {
         let now = self.still_wrong.as_deref().map(|wrong| match wrong {
             [] => "everything that should run runs".into(),
             [one] => one.clone(),
-            [one, more @ ..] => format!("{one} (and {} more: crm status)", more.len()),
+            [one, more @ ..] => format!("{one} (and {} more: quorate status)", more.len()),
         });
         add("now", Vec::from_iter(now));
-        add(
-            "more",
-            Vec::from_iter(self.transition.iter().map(|it| format!("crm history transition {it}"))),
-        );
+        add("more", self.commands());
         lines
+    }
+
+    /// The commands that show more, or that help.
+    fn commands(&self) -> Vec<String> {
+        let has_failed = self.failures.iter().any(|it| it.kind != FailureKind::Stopped);
+        match &self.service {
+            Some(name) if has_failed => {
+                let retry =
+                    self.has_open_downtime().then(|| format!("quorate service retry {name}"));
+                [format!("quorate service logs {name}")].into_iter().chain(retry).collect()
+            }
+            Some(name) => vec![format!("quorate explain {name}")],
+            None => Vec::from_iter(self.transition.as_ref().map(|title| {
+                let input = self.transition_at.map_or(title.clone(), |at| input_at(title, at));
+                format!("crm history transition {input}")
+            })),
+        }
+    }
+
+    /// The resources, with each group once in place of its parts.
+    fn service_names(&self, ids: &[String]) -> Vec<String> {
+        let names = ids.iter().map(|id| (self.groups.get(id).unwrap_or(id), ()));
+        grouped(names).into_iter().map(|(name, _)| name.clone()).collect()
     }
 
     /// One line for the services with the same old and new nodes, with each one's downtime.
@@ -224,7 +286,7 @@ impl Incident {
             let length = service.length().map(|it| format!(" {it}")).unwrap_or_default();
             (movement, format!("{}{length}", service.resource))
         };
-        let groups = grouped(self.services.iter().map(parts)).into_iter();
+        let groups = grouped(self.by_service.iter().map(parts)).into_iter();
         let lines = groups.map(|(movement, all)| format!("{}: {movement}", abbreviate(&all)));
         let mut lines = at_most(lines.collect(), 2, "ways in which services moved or stopped");
         match lines.last_mut() {
@@ -232,9 +294,15 @@ impl Incident {
                 last.push_str(", counted from when the loss was detected");
             }
             Some(_) => {}
-            None if self.down_before.is_empty() => lines.push("no service".into()),
             None => {
-                lines.push(format!("{}: since an earlier incident", abbreviate(&self.down_before)))
+                let others = [
+                    (&self.down_before, "since an earlier incident"),
+                    (&self.down_meanwhile, "in another incident"),
+                ];
+                for (ids, when) in others.into_iter().filter(|it| !it.0.is_empty()) {
+                    lines.push(format!("{}: {when}", abbreviate(&self.service_names(ids))));
+                }
+                lines.extend(lines.is_empty().then(|| "no service".into()));
             }
         }
         lines
@@ -244,23 +312,28 @@ impl Incident {
 /// "n1 was lost at 21:06 and fenced. web and db run on n2; they were down for 26.0 s."
 pub(super) fn summary(incident: &Incident) -> String {
     let mut sentences = at_most(incident.clauses(true), 3, "failures");
-    let groups =
-        grouped(incident.services.iter().map(|it| ((&it.to, it.down_s.is_some()), it))).into_iter();
+    let groups = grouped(incident.by_service.iter().map(|it| ((&it.to, it.down_s.is_some()), it)))
+        .into_iter();
     let outcomes = groups.map(|((to, _), services)| outcome(to, &services));
     sentences.extend(at_most(outcomes.collect(), 3, "groups of services"));
     if incident.services.is_empty() && !incident.down_before.is_empty() {
         sentences.push(format!(
             "{} had been down since an earlier incident",
-            names(&incident.down_before)
+            names(&incident.service_names(&incident.down_before))
         ));
+    } else if incident.services.is_empty() && !incident.down_meanwhile.is_empty() {
+        let names = names(&incident.service_names(&incident.down_meanwhile));
+        sentences.push(format!("Another incident has the downtime of {names} at that time"));
     } else if incident.services.is_empty() && incident.finished {
         sentences.push("No service was down".into());
     }
     // The failures already say why the scheduler decided.
-    let known = incident
-        .causes
-        .iter()
-        .filter(|it| !matches!(it.kind, CauseKind::Unknown | CauseKind::Decided));
+    let known = incident.causes.iter().filter(|it| match it.kind {
+        CauseKind::Decided => false,
+        // Nothing else in the summary would say why.
+        CauseKind::Unknown => incident.failures.iter().any(|it| it.kind == FailureKind::Stopped),
+        _ => true,
+    });
     sentences.extend(at_most(known.map(|it| it.text.clone()).collect(), 1, "nodes"));
     sentences.join(". ") + "."
 }

@@ -2,17 +2,22 @@
 //! incidents. All times are milliseconds on the axis.
 
 mod case;
+mod decisions;
 mod nodes;
+mod orders;
+mod outage;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use events::{ActionResult, Event, EventData, NodeState, Provision, Ran, Step};
+use events::{ActionResult, Event, EventData, NodeState, Provision};
 use scheduler::text::base_id;
 
 use super::axis::{last_alive_on_axis, ms};
-use super::cause::{self, Evidence};
+use super::cause::Evidence;
 use super::{FailureKind, Incident};
-use case::{Case, Since};
+use case::Case;
+use orders::Orders;
+use outage::Since;
 
 /// The longest time between two things that belong together without proof.
 const GAP_MS: i64 = 60_000;
@@ -23,7 +28,7 @@ const RECENT_CHANGE_MS: i64 = 3_600_000;
 /// A service that is down again this soon after its start has not recovered from its outage.
 const BRIEF_RUN_MS: i64 = 30_000;
 /// A new failure is compared with this many incidents.
-const RELATED_MAX: usize = 16;
+const RELATED_MAX: usize = 64;
 
 /// A routine stop or demotion that ended a service.
 #[derive(Clone)]
@@ -66,16 +71,29 @@ impl Service {
     }
 }
 
+/// The top-level group of each resource that has one.
+#[derive(Default)]
+struct Groups(BTreeMap<String, String>);
+
+impl Groups {
+    /// The name under which a resource is reported.
+    fn name<'a>(&'a self, id: &'a str) -> &'a str {
+        self.0.get(id).map_or(id, String::as_str)
+    }
+}
+
 #[derive(Default)]
 pub(super) struct Tracker {
+    groups: Groups,
+    orders: Orders,
     cases: Vec<Case>,
     /// The incident that had the latest failure.
     current: Option<usize>,
     services: BTreeMap<String, Service>,
     /// The recent ones.
     stalls: Vec<Stall>,
-    /// The lost nodes that have not joined again.
-    absent: BTreeSet<String>,
+    /// When each node was lost that has not joined again.
+    absent: BTreeMap<String, i64>,
     joined: BTreeMap<String, i64>,
     /// The nodes that have started after a crash, and have not had quorum since. They cannot lose it.
     booting: BTreeSet<String>,
@@ -95,15 +113,35 @@ pub(super) struct Tracker {
 }
 
 impl Tracker {
+    pub(super) fn new(groups: BTreeMap<String, String>) -> Tracker {
+        Tracker { groups: Groups(groups), ..Tracker::default() }
+    }
+
     pub(super) fn into_incidents(self, evidence: &Evidence<'_>) -> Vec<Incident> {
         let services = &self.services;
         let is_service = |id: &str| services[id].provision != Provision::FenceDevice;
         let down_since = |id: &str| services[id].down_since;
-        let cases = self.cases.into_iter();
-        cases.map(|case| case.into_incident(evidence, is_service, down_since)).collect()
+        let meanwhile = |(at, case): (usize, &Case)| {
+            let near = self.cases.iter().enumerate().skip(at.saturating_sub(RELATED_MAX));
+            let others = near.take(2 * RELATED_MAX).filter(|it| it.0 != at);
+            let outages = others.flat_map(|(_, other)| &other.outages);
+            let overlapping =
+                outages.filter(|(id, it)| is_service(id) && it.overlaps(case.first, case.last));
+            overlapping.map(|(id, _)| id.clone()).collect()
+        };
+        let meanwhile = Vec::from_iter(self.cases.iter().enumerate().map(meanwhile));
+        let finish = |(case, meanwhile): (Case, BTreeSet<String>)| {
+            case.into_incident(evidence, &self.groups, meanwhile, is_service, down_since)
+        };
+        self.cases.into_iter().zip(meanwhile).map(finish).collect()
     }
 
     pub(super) fn push(&mut self, event: &Event, now: i64) {
+        self.follow(event, now);
+        self.orders.note(event, now);
+    }
+
+    fn follow(&mut self, event: &Event, now: i64) {
         let node = &event.node;
         match &event.data {
             EventData::TokenLost { after_s } => {
@@ -115,12 +153,7 @@ impl Tracker {
                 self.stalls.push(Stall { last_token: now, recorded: now });
             }
             EventData::Node { state: NodeState::Lost } => self.on_loss(event, now),
-            EventData::Node { state: NodeState::Online } => {
-                self.joined.insert(node.clone(), now);
-                self.absent.remove(node);
-                self.silent.remove(node);
-                self.cases.iter_mut().for_each(|case| case.note_return(node));
-            }
+            EventData::Node { state: NodeState::Online } => self.on_return(node, now),
             EventData::Node { state: NodeState::Offline } => self.left = Some(now),
             EventData::Unresponsive { for_s } => {
                 self.silent.entry(node.clone()).or_insert(now - ms(*for_s));
@@ -160,9 +193,7 @@ impl Tracker {
             _ if event.is_deliberate_change() => {
                 let text = format!("{} {}", super::time_of_day(event.at.0), event.text);
                 self.change = Some((now, text));
-                if let Some(at) = self.current {
-                    self.cases[at].note_change(now);
-                }
+                self.cases.iter_mut().rev().take(RELATED_MAX).for_each(|it| it.note_change(now));
             }
             _ => {}
         }
@@ -171,6 +202,12 @@ impl Tracker {
     /// The latest incident that fits.
     fn find(&self, fits: impl Fn(&Case) -> bool) -> Option<usize> {
         (0..self.cases.len()).rev().take(RELATED_MAX).find(|at| fits(&self.cases[*at]))
+    }
+
+    /// The incidents that the cluster is reacting to, the latest first.
+    fn recovering(&self, now: i64) -> Vec<usize> {
+        let recent = (0..self.cases.len()).rev().take(RELATED_MAX);
+        recent.filter(|at| self.cases[*at].is_recovering(now)).collect()
     }
 
     /// Adds a failure's event to the `related` incident, or to a new one.
@@ -206,7 +243,7 @@ impl Tracker {
                 || it.has_kind(FailureKind::RanTwice) && it.is_recovering(now)
         };
         let at = self.enter(self.find(is_same), event, now);
-        self.cases[at].add_ran_twice(id, nodes, now);
+        self.cases[at].add_ran_twice(id, self.groups.0.get(id), nodes, now);
         nodes.iter().for_each(|node| self.found_running(event, now, id, node));
     }
 
@@ -230,11 +267,16 @@ impl Tracker {
         running: &BTreeMap<String, Vec<String>>,
         down: &[String],
     ) {
-        // The scheduler's input was older than the loss.
-        if running.keys().any(|node| self.absent.contains(node)) {
-            return;
+        for node in running.keys() {
+            match self.absent.get(node) {
+                // The scheduler's input was older than the loss.
+                Some(lost) if now - lost <= 10 * GAP_MS => return,
+                // The journal lacks its join.
+                Some(_) => self.on_return(node, now),
+                None => {}
+            }
         }
-        if let Some(at) = self.current.filter(|at| self.cases[*at].is_recovering(now)) {
+        for at in self.recovering(now) {
             down.iter().for_each(|id| self.apply_failures(at, id));
         }
         self.services.values_mut().for_each(|it| it.serving.clear());
@@ -247,96 +289,7 @@ impl Tracker {
                 service.down_since = None;
             }
         }
-        self.cases.iter_mut().rev().take(RELATED_MAX).for_each(Case::note_settled);
-    }
-
-    /// The incident that a decision reacts to.
-    fn owner_of(&mut self, steps: &[Step], now: i64) -> Option<usize> {
-        let lacks_quorum = |it: &Step| {
-            it.action == "stop" && it.reason.as_deref().is_some_and(|it| it.contains("quorum"))
-        };
-        let current = self.current.filter(|at| self.cases[*at].is_recovering(now));
-        if let Some((at, event)) = self
-            .quorum_loss
-            .take_if(|(at, _)| now - *at <= GAP_MS && steps.iter().any(lacks_quorum))
-        {
-            let case = self.enter(current, &event, at);
-            self.cases[case].add_failure(FailureKind::NoQuorum, &event, at);
-            return Some(case);
-        }
-        // A DC that hung reacts late.
-        let mut recovered = steps
-            .iter()
-            .filter(|it| it.action == "recover")
-            .filter_map(|it| it.resource.as_deref());
-        let owner = current
-            .or_else(|| recovered.find_map(|id| self.find(|it| it.is_unanswered(base_id(id)))));
-        self.current = owner.or(self.current);
-        owner
-    }
-
-    fn on_decision(&mut self, event: &Event, now: i64, steps: &[Step], ran: &[Ran]) {
-        let owner = self.owner_of(steps, now);
-        self.decisions += 1;
-        let reason =
-            |it: &Step| Some((it.node.clone()?, (it.reason.clone()?, cause::quote(event))));
-        self.reasons = steps.iter().filter(|it| it.action == "fence").filter_map(reason).collect();
-        for Ran { resource, nodes, provision } in ran {
-            let service = self.services.entry(resource.clone()).or_default();
-            // Until now, a start of an unpromoted instance counted.
-            if std::mem::replace(&mut service.provision, *provision) != *provision {
-                service.serving.clear();
-            }
-            // The journal may lack the end of a service, as when all nodes were fenced.
-            if !nodes.is_empty() {
-                service.serving.retain(|it| nodes.contains(it));
-            }
-            let is_failed = |node: &str| owner.is_some_and(|at| self.cases[at].has_node(node));
-            let nodes = nodes.iter().filter(|it| !self.absent.contains(*it) || is_failed(it));
-            let nodes = Vec::from_iter(nodes).into_iter();
-            match service.down_in {
-                None => service.serving.extend(nodes.cloned()),
-                // The journal may not reach back to the start of a clone's other instances.
-                Some(at)
-                    if self.cases[at].steps.is_empty() && !self.cases[at].nodes_down.is_empty() =>
-                {
-                    let case = &mut self.cases[at];
-                    let others = nodes.filter(|it| case.failure_of(resource, it).is_none());
-                    service.serving.extend(others.cloned());
-                    if !service.serving.is_empty() {
-                        case.outages.remove(resource);
-                        (service.down_in, service.down_since) = (None, None);
-                    }
-                }
-                Some(_) => {}
-            }
-        }
-        let Some(at) = owner else {
-            // A later transition may promote or start what an incident has left down.
-            for step in steps {
-                let service =
-                    step.resource.as_deref().and_then(|id| self.services.get(base_id(id)));
-                if let Some(at) = service.and_then(|it| it.down_in) {
-                    self.cases[at].add_step(step);
-                }
-            }
-            return;
-        };
-        self.cases[at].decide(event, now);
-        for step in steps {
-            let Some(id) = step.resource.as_deref().map(base_id) else { continue };
-            // Two failures at once are two incidents with one decision.
-            if let Some(other) = self.find(|it| {
-                step.action == "recover" && it.is_unanswered(id) && now - it.last <= 3 * GAP_MS
-            }) {
-                self.apply_failures(other, id);
-            }
-            self.apply_failures(at, id);
-            let has_run = ran.iter().any(|it| it.resource == id && !it.nodes.is_empty());
-            if !has_run && matches!(step.action.as_str(), "start" | "promote") {
-                self.apply_reset(at, id);
-            }
-        }
+        self.cases.iter_mut().rev().take(RELATED_MAX).for_each(|it| it.note_settled(running));
     }
 
     /// Takes a service off the nodes on which it has failed in an incident.
@@ -346,7 +299,8 @@ impl Tracker {
             // A lost node may start a service after its last token. That start does not recover it.
             let lost_start = service.up.filter(|up| case.is_before_loss_or_fencing(node, *up));
             let since = case.failure_of(id, node)?;
-            if case.has_recovered(id, node) && !(lost_start.is_some() && self.absent.contains(node))
+            if case.has_recovered(id, node)
+                && !(lost_start.is_some() && self.absent.contains_key(node))
             {
                 return None;
             }
@@ -385,7 +339,12 @@ impl Tracker {
         if *result != ActionResult::Ok {
             self.on_failed_action(event, now, begun);
         }
-        let owner = self.find(|case| case.is_recovering(now) && case.concerns(id));
+        let name = self.groups.name(id);
+        let recovering =
+            |fits: &dyn Fn(&Case) -> bool| self.find(|it| it.is_recovering(now) && fits(it));
+        let owner = recovering(&|it| it.is_pending(id))
+            .or_else(|| recovering(&|it| it.has_failed(name) || it.concerns(id)))
+            .or_else(|| recovering(&Case::may_concern_any));
         if let Some(at) = owner.filter(|_| *result == ActionResult::Ok) {
             // With Pacemaker as the DC, no decision is recorded.
             self.apply_failures(at, id);
@@ -470,14 +429,20 @@ impl Tracker {
         // The monitor's previous run was the last sign of life.
         let since =
             Since::between(previous_run, now).unobserved_from(silent).not_before(service.up);
+        let down_in = service.down_in;
         let is_same = |case: &Case| {
-            let is_continued =
-                case.is_going_on(now) && case.concerns(id) || case.has_failure(event);
+            let is_affected = case.has_failed(self.groups.name(id))
+                || case.is_pending(id)
+                || case.is_down(&event.node);
+            let is_continued = case.is_going_on(now) && is_affected || case.has_failure(event);
             is_continued && now - case.last <= GAP_MS
         };
-        let related = service.down_in.or_else(|| self.find(is_same));
+        // Another part of the service may be down already.
+        let parts = self.groups.0.iter().filter(|(_, group)| Some(*group) == self.groups.0.get(id));
+        let mut parts = parts.filter_map(|(part, _)| self.services.get(part)?.down_in);
+        let related = down_in.or_else(|| parts.next()).or_else(|| self.find(is_same));
         let at = self.enter(related, event, now);
-        self.cases[at].add_action_failure(event, now, since);
+        self.cases[at].add_action_failure(event, self.groups.0.get(id), now, since);
         if !has_run && task != "stop" {
             self.apply_failed_move(at, id, &event.node, begun);
         }

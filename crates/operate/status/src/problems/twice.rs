@@ -14,7 +14,7 @@ pub(super) fn problems(
     services: &[Service],
     found: &[Problem],
 ) -> Vec<Problem> {
-    let problem = |RanTwice { resource, nodes, at }: &RanTwice| {
+    let problem = |RanTwice { resource, nodes, at, not_fenced }: &RanTwice| {
         let xml = &view.sched.rscs[services.iter().find(|it| it.id == *resource)?.first()].xml;
         let remedy = match (xml.get("class"), xml.get("type")) {
             (Some("systemd" | "service"), Some(unit)) => {
@@ -22,17 +22,18 @@ pub(super) fn problems(
             }
             _ => "if a unit starts it at boot, turn that off with systemctl disable".to_owned(),
         };
+        let remedy = match not_fenced {
+            Some(node) => format!(
+                "The fencing of {node} missed its target: {node} kept running. Correct its fence \
+                 device, such as the plugs in pcmk_host_map"
+            ),
+            None => format!("Only the cluster may start it: {remedy}"),
+        };
         let text = format!("{resource} ran on {} at once.", names(nodes));
-        let problem = row(
-            Level::Act,
-            Kind::MultipleActive,
-            Subject::Resource(resource.clone()),
-            text,
-        )
-        .help(format!(
-            "Check its data. Only the cluster may start it: {remedy}. Then clean it up, as root."
-        ))
-        .command("crm resource cleanup", Some(resource));
+        let problem =
+            row(Level::Act, Kind::MultipleActive, Subject::Resource(resource.clone()), text)
+                .help(format!("Check its data. {remedy}. Then clean it up, as root."))
+                .command("crm resource cleanup", Some(resource));
         Some(Problem { since: Some(at.s()), ..problem })
     };
     let all = observed.ran_twice.iter().filter_map(problem);

@@ -212,7 +212,12 @@ fn events(
             drafts.push(Draft { at, ..failure.clone() });
         }
         let decision = Decision::of(&plan(&snapshot.view), &snapshot.view.cib);
-        drafts.push(draft(planned, &transition.node, decision.event(0, Some(&transition.name))));
+        let mut data = decision.event(0, Some(&transition.name));
+        // Inputs do not show an administrator's orders, so a decision must not begin an incident.
+        if let EventData::Decision { ran, .. } = &mut data {
+            ran.iter_mut().for_each(|it| it.cause = None);
+        }
+        drafts.push(draft(planned, &transition.node, data));
     }
     drafts.extend(results);
     drafts.sort_by_key(|draft| draft.at);

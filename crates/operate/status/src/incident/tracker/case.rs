@@ -2,12 +2,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use events::{ActionResult, At, Event, EventData, Step};
+use events::{ActionResult, At, Cause, Event, EventData, Step};
 use scheduler::text::base_id;
 
-use super::GAP_MS;
-use crate::incident::cause::{Evidence, Loss};
-use crate::incident::{Downtime, FailureKind, Incident, IncidentFailure, IncidentFencing, text};
+use super::outage::{self, Outage, Since};
+use super::{GAP_MS, Groups};
+use crate::incident::cause::{self, Evidence, Loss, SLACK_MS};
+use crate::incident::{
+    CauseKind, Downtime, FailureKind, Incident, IncidentCause, IncidentFailure, IncidentFencing,
+    text,
+};
 use crate::model::Time;
 
 /// A resource that keeps failing must not make its incident grow without limit.
@@ -15,50 +19,6 @@ const FAILURES_MAX: usize = 100;
 const STEPS_MAX: usize = 1000;
 /// A configuration change this soon after a failure was not made because of it.
 const REACTION_MS: i64 = 5000;
-
-/// When something went down: not before `earliest`, and not after `latest`.
-#[derive(Clone, Copy)]
-pub(super) struct Since {
-    earliest: i64,
-    pub latest: i64,
-    /// Only `latest` is known.
-    is_detection: bool,
-}
-
-impl Since {
-    pub fn between(earliest: i64, latest: i64) -> Since {
-        Since { earliest, latest, is_detection: false }
-    }
-
-    pub fn exactly(at: i64) -> Since {
-        Since::between(at, at)
-    }
-
-    pub fn detection(at: i64) -> Since {
-        Since { is_detection: true, ..Since::exactly(at) }
-    }
-
-    /// For a node that has reported no failure since `at`.
-    pub fn unobserved_from(self, at: Option<i64>) -> Since {
-        at.map_or(self, |at| Since::between(at.min(self.earliest), self.latest))
-    }
-
-    pub fn not_before(self, at: Option<i64>) -> Since {
-        Since { earliest: self.earliest.max(at.unwrap_or(i64::MIN)).min(self.latest), ..self }
-    }
-}
-
-/// All the times that one service was down.
-#[derive(Default)]
-pub(super) struct Outage {
-    from: Vec<String>,
-    to: Vec<String>,
-    /// Set while it is down.
-    since: Option<Since>,
-    at_most_ms: i64,
-    at_least_ms: i64,
-    is_from_detection: bool,
-}
 
 #[derive(Default)]
 pub(super) struct Case {
@@ -71,8 +31,12 @@ pub(super) struct Case {
     /// When the loss, reset or fencing of each node was recorded or decided.
     pub node_times: BTreeMap<String, i64>,
     pub nodes_down: BTreeMap<String, Since>,
+    /// Those of `nodes_down` that have joined again.
+    returned: BTreeSet<String>,
     /// By resource and node.
     failed: BTreeMap<(String, String), Since>,
+    /// The services that have failed or were interrupted: groups, and other resources.
+    subjects: BTreeSet<String>,
     /// The resources and nodes with a start or promotion after their failure.
     recovered: BTreeSet<(String, String)>,
     pub fencing: BTreeMap<String, IncidentFencing>,
@@ -153,11 +117,33 @@ impl Case {
 
     /// Whether the resource has failed in this incident, or has to change because of it.
     pub fn concerns(&self, id: &str) -> bool {
-        self.has_more_steps
-            || self.steps.is_empty() && !self.nodes_down.is_empty()
-            || self.outages.contains_key(id)
+        self.outages.contains_key(id)
             || self.failed.keys().any(|(failed, _)| failed == id)
             || self.steps.iter().any(|step| step.resource.as_deref().map(base_id) == Some(id))
+    }
+
+    /// Whether the recorded decisions may lack steps of the reaction.
+    pub fn may_concern_any(&self) -> bool {
+        self.has_more_steps || self.steps.is_empty() && !self.nodes_down.is_empty()
+    }
+
+    /// `name` is that of a group, or of a resource without one.
+    pub fn has_failed(&self, name: &str) -> bool {
+        self.subjects.contains(name)
+    }
+
+    /// Whether the resource's step of the latest decision is not complete.
+    pub fn is_pending(&self, id: &str) -> bool {
+        self.pending.contains_key(id)
+    }
+
+    /// Whether the node was lost or fenced, and has not returned.
+    pub fn is_down(&self, node: &str) -> bool {
+        self.has_node(node) && !self.returned.contains(node)
+    }
+
+    pub fn has_failure_on(&self, node: &str) -> bool {
+        self.failed.keys().any(|(id, at)| at == node || id == node)
     }
 
     pub fn failure_of(&self, id: &str, node: &str) -> Option<Since> {
@@ -175,6 +161,16 @@ impl Case {
     }
 
     pub fn add_failure(&mut self, kind: FailureKind, event: &Event, since: i64) {
+        self.add_failure_of(None, kind, event, since);
+    }
+
+    fn add_failure_of(
+        &mut self,
+        group: Option<&String>,
+        kind: FailureKind,
+        event: &Event,
+        since: i64,
+    ) {
         let (resource, task, outcome) = match &event.data {
             EventData::Action { resource, task, result, code, says, .. } => {
                 let result = match result {
@@ -197,6 +193,7 @@ impl Case {
                 kind,
                 node: event.node.clone(),
                 resource,
+                service: group.cloned(),
                 task,
                 since: self.time(since),
                 outcome,
@@ -213,14 +210,16 @@ impl Case {
             .any(|it| it.kind == FailureKind::RanTwice && it.resource.as_deref() == Some(id))
     }
 
-    pub fn add_ran_twice(&mut self, id: &str, nodes: &[String], now: i64) {
+    pub fn add_ran_twice(&mut self, id: &str, group: Option<&String>, nodes: &[String], now: i64) {
         self.awaits_decision = true;
+        self.subjects.insert(group.map_or(id, String::as_str).into());
         if self.record.failures.len() < FAILURES_MAX && !self.has_run_twice(id) {
             let since = self.time(now);
             self.record.failures.extend(nodes.iter().map(|node| IncidentFailure {
                 kind: FailureKind::RanTwice,
                 node: node.clone(),
                 resource: Some(id.into()),
+                service: group.cloned(),
                 task: None,
                 since,
                 outcome: None,
@@ -228,6 +227,49 @@ impl Case {
                 back: false,
             }));
         }
+    }
+
+    /// Adds the step that interrupts a healthy resource on `node`.
+    pub fn add_interruption(
+        &mut self,
+        (step, node): (&Step, &str),
+        group: Option<&String>,
+        cause: Cause,
+        now: i64,
+    ) {
+        let Some(id) = step.resource.as_deref().map(base_id) else { return };
+        self.subjects.insert(group.map_or(id, String::as_str).into());
+        let failure = IncidentFailure {
+            kind: FailureKind::Stopped,
+            node: node.into(),
+            resource: Some(id.into()),
+            service: group.cloned(),
+            task: Some(step.action.clone()),
+            since: self.time(now),
+            outcome: None,
+            watchdog: None,
+            back: false,
+        };
+        let what = text::interruption(&failure);
+        self.record.causes.push(cause::of_interruption(&what, node, cause, step.reason.as_deref()));
+        self.record.failures.push(failure);
+    }
+
+    /// Notes that a node has booted after it went down at `alive`. Returns whether this is the first
+    /// sign that it was down.
+    pub fn note_boot(&mut self, event: &Event, now: i64, alive: i64) -> bool {
+        let begun = self.fencing_begun.get(&event.node);
+        if let Some(fencing) = self.fencing.get_mut(&event.node) {
+            fencing.went_down |=
+                begun.is_some_and(|it| (-SLACK_MS..=GAP_MS).contains(&(alive - it)));
+        }
+        let is_new = !self.has_node(&event.node);
+        if is_new {
+            self.count(event, now);
+            self.nodes_down.insert(event.node.clone(), Since::exactly(alive));
+            self.awaits_decision = true;
+        }
+        is_new
     }
 
     pub fn add_node_failure(&mut self, kind: FailureKind, event: &Event, now: i64, since: Since) {
@@ -239,12 +281,20 @@ impl Case {
         self.awaits_decision = true;
         self.node_times.insert(event.node.clone(), now);
         self.nodes_down.insert(event.node.clone(), since);
+        self.returned.remove(&event.node);
         self.recovered.retain(|(_, node)| *node != event.node);
     }
 
-    pub fn add_action_failure(&mut self, event: &Event, now: i64, since: Since) {
+    pub fn add_action_failure(
+        &mut self,
+        event: &Event,
+        group: Option<&String>,
+        now: i64,
+        since: Since,
+    ) {
         let EventData::Action { resource, task, .. } = &event.data else { return };
-        self.add_failure(FailureKind::Action, event, since.earliest.min(now));
+        self.add_failure_of(group, FailureKind::Action, event, since.earliest.min(now));
+        self.subjects.insert(group.map_or(base_id(resource), String::as_str).into());
         let place = (base_id(resource).to_owned(), event.node.clone());
         self.recovered.remove(&place);
         // The tracker follows the other operations by their own effect.
@@ -259,11 +309,20 @@ impl Case {
             (fencing.back, fencing.abandoned) = (true, fencing.at.is_none());
         }
         self.attempts.remove(node);
+        if self.node_times.contains_key(node) {
+            self.returned.insert(node.into());
+        }
     }
 
     /// The scheduler has nothing left to do, and no node is unclean.
-    pub fn note_settled(&mut self) {
+    pub fn note_settled(&mut self, running: &BTreeMap<String, Vec<String>>) {
         self.pending.clear();
+        // The fencing of a node without resources needs no further decision.
+        let is_done = |it: &IncidentFencing| it.at.is_some() && !running.contains_key(&it.target);
+        if !self.fencing.is_empty() && self.fencing.values().all(is_done) && self.failed.is_empty()
+        {
+            self.awaits_decision = false;
+        }
         // After other failures, the scheduler's input may be older than the failure.
         self.awaits_decision &= !self.has_reset();
         for fencing in self.fencing.values_mut() {
@@ -298,14 +357,25 @@ impl Case {
         }
     }
 
-    pub fn decide(&mut self, event: &Event, now: i64) {
-        let EventData::Decision { steps, omitted, input, .. } = &event.data else { return };
-        self.count(event, now);
-        let title = input.as_ref().map(|input| format!("{}:{input}", event.node));
-        self.record.transition = self.record.transition.take().or(title);
+    /// A complete decision has no step for this incident.
+    pub fn note_no_steps(&mut self) {
+        self.pending.clear();
+    }
+
+    /// `steps` are those of the decision that react to this incident.
+    pub fn decide(&mut self, event: &Event, now: i64, steps: &[&Step]) {
+        let EventData::Decision { omitted, input, .. } = &event.data else { return };
+        // The decision itself may have begun the incident.
+        if self.record.id != event.id.to_string() {
+            self.count(event, now);
+        }
+        if let Some(input) = input.as_ref().filter(|_| self.record.transition.is_none()) {
+            self.record.transition = Some(format!("{}:{input}", event.node));
+            self.record.transition_at = Some(event.at);
+        }
         self.has_more_steps |= *omitted > 0;
         // After a reset, a partition without quorum plans starts that it cannot do.
-        self.awaits_decision = self.has_reset() && steps.iter().all(text::is_blocked);
+        self.awaits_decision = self.has_reset() && steps.iter().all(|it| text::is_blocked(it));
         self.pending.clear();
         for step in steps {
             self.add_step(step);
@@ -356,10 +426,7 @@ impl Case {
 
     pub fn begin_outage(&mut self, id: &str, from: Vec<String>, since: Since) {
         self.first = self.first.min(since.earliest);
-        let outage = self.outages.entry(id.into()).or_insert(Outage { from, ..Outage::default() });
-        outage.since = Some(since);
-        outage.is_from_detection |= since.is_detection;
-        outage.to.clear();
+        self.outages.entry(id.into()).or_insert_with(|| Outage::new(from)).begin(since);
     }
 
     /// The service runs without a recorded start, so it may never have stopped.
@@ -372,17 +439,41 @@ impl Case {
 
     /// `node` is `None` if the service should no longer run.
     pub fn end_outage(&mut self, id: &str, node: Option<&str>, now: i64) {
-        let Some(outage) = self.outages.get_mut(id) else { return };
-        if let Some(since) = outage.since.take() {
-            outage.at_most_ms += (now - since.earliest).max(0);
-            outage.at_least_ms += (now - since.latest).max(0);
-            outage.to = Vec::from_iter(node.map(Into::into));
+        if let Some(outage) = self.outages.get_mut(id) {
+            outage.end(node, now);
         }
     }
 
+    fn causes(&self, evidence: &Evidence<'_>) -> Vec<IncidentCause> {
+        let lost = self.losses.iter().map(|(node, loss)| evidence.of_loss(node, *loss));
+        let fenced = self.fencing_begun.iter().filter(|(node, _)| !self.losses.contains_key(*node));
+        let fenced =
+            fenced.map(|(node, at)| evidence.of_fencing(node, *at, self.reasons.get(node)));
+        let others = self.record.failures.iter().filter_map(|it| {
+            let since = it.since.ms() - self.offset;
+            match it.kind {
+                FailureKind::Reset => evidence.of_reset(&it.node, since),
+                FailureKind::RanTwice => evidence.of_second_copy(&it.node, since),
+                _ => None,
+            }
+        });
+        let mut all = Vec::from_iter(self.record.causes.iter().cloned().chain(lost).chain(fenced));
+        for cause in others {
+            if !all.contains(&cause) {
+                all.push(cause);
+            }
+        }
+        // Reports show only the first causes, and this one needs a repair.
+        all.sort_by_key(|it| it.kind != CauseKind::FencingMissed);
+        all
+    }
+
+    /// `meanwhile` has the resources that were down in other incidents during this one.
     pub fn into_incident(
         self,
         evidence: &Evidence<'_>,
+        groups: &Groups,
+        mut meanwhile: BTreeSet<String>,
         is_service: impl Fn(&str) -> bool,
         down_since: impl Fn(&str) -> Option<i64>,
     ) -> Incident {
@@ -390,39 +481,40 @@ impl Case {
         let is_fencing = self.fencing.keys().any(|node| self.is_fencing(node));
         let finished =
             self.pending.is_empty() && !is_fencing && !(self.awaits_decision && self.has_reset());
-        let downtime = |(resource, outage): (String, Outage)| {
-            let seconds = |ms: i64| outage.since.is_none().then_some(ms as f64 / 1000.0);
-            let open_since = outage.since.and(down_since(&resource));
-            Downtime {
-                down_since: open_since.map(|it| Time::from_ms(it + self.offset)),
-                resource,
-                down_s: seconds(outage.at_most_ms),
-                at_least_s: seconds(outage.at_least_ms),
-                from_detection: outage.is_from_detection,
-                from: outage.from,
-                to: outage.to,
-            }
+        let outages = Vec::from_iter(self.outages.iter().filter(|(id, _)| is_service(id)));
+        let of_part = |(id, outage): &(&String, &Outage)| Downtime {
+            down_since: outage.since.and(down_since(id)).map(|it| self.time(it)),
+            ..outage::downtime(id, &[outage])
         };
-        let outages = self.outages.into_iter().filter(|(id, _)| is_service(id));
-        let services: Vec<Downtime> = outages.map(downtime).collect();
-        let failed = self.record.failures.iter().filter(|it| it.kind != FailureKind::NoQuorum);
+        let services = Vec::from_iter(outages.iter().map(of_part));
+        let mut parts: BTreeMap<&str, Vec<&Outage>> = BTreeMap::new();
+        outages.iter().for_each(|(id, it)| parts.entry(groups.name(id)).or_default().push(it));
+        let by_service = parts.iter().map(|(name, all)| outage::downtime(name, all)).collect();
+        let failures = &self.record.failures;
+        let failed = failures.iter();
+        let failed =
+            failed.filter(|it| !matches!(it.kind, FailureKind::NoQuorum | FailureKind::Stopped));
         let nodes = failed.map(|it| &it.node).chain(self.fencing.keys());
-        let lost = self.losses.iter().map(|(node, loss)| evidence.of_loss(node, *loss));
-        let fenced = self.fencing_begun.iter().filter(|(node, _)| !self.losses.contains_key(*node));
-        let fenced =
-            fenced.map(|(node, at)| evidence.of_fencing(node, *at, self.reasons.get(node)));
+        let service = failures.first().and_then(|it| it.service.clone());
+        meanwhile.retain(|id| !self.record.down_before.contains(id));
+        let others = meanwhile.iter().chain(&self.record.down_before);
         let mut incident = Incident {
-            causes: lost.chain(fenced).collect(),
+            causes: self.causes(evidence),
+            service: service.filter(|_| self.fencing.is_empty() && self.nodes_down.is_empty()),
             since,
             until,
             finished,
             nodes: Vec::from_iter(BTreeSet::from_iter(nodes.cloned())),
+            groups: others.filter_map(|id| Some((id.clone(), groups.0.get(id)?.clone()))).collect(),
+            down_meanwhile: Vec::from_iter(meanwhile),
             fencing: self.fencing.into_values().collect(),
-            decisions: text::decisions(&self.steps),
+            decisions: text::decisions(&self.steps, |id| groups.name(id)),
             away_s: services.iter().map(|it| (it.resource.clone(), it.down_s)).collect(),
             services,
+            by_service,
             ..self.record
         };
+        incident.headline = text::headline(&incident);
         incident.summary = text::summary(&incident);
         incident
     }

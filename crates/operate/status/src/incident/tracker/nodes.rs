@@ -3,7 +3,8 @@
 use events::{Event, EventData, FencingResult};
 use scheduler::text::{NEVER_SEEN, NO_MEMBER};
 
-use super::case::{Case, Since};
+use super::case::Case;
+use super::outage::Since;
 use super::{GAP_MS, SAME_LOSS_MS, Tracker};
 use crate::incident::cause::Loss;
 use crate::incident::{FailureKind, IncidentFencing};
@@ -31,8 +32,15 @@ impl Tracker {
             let loss = Loss { last_token: first, noticed: now, id: event.id };
             case.losses.insert(event.node.clone(), loss);
         }
-        self.absent.insert(event.node.clone());
+        self.absent.insert(event.node.clone(), now);
         self.apply_node_down(at, &event.node);
+    }
+
+    pub(super) fn on_return(&mut self, node: &str, now: i64) {
+        self.joined.insert(node.into(), now);
+        self.absent.remove(node);
+        self.silent.remove(node);
+        self.cases.iter_mut().for_each(|case| case.note_return(node));
     }
 
     /// Without fencing, no decision names a service that cannot run anywhere else.
@@ -55,11 +63,17 @@ impl Tracker {
         let joined = self.joined.get(node).copied().filter(|at| *at <= alive);
         let is_its_end = |at: &i64| {
             Some(*at) > joined && (joined.is_some() || alive - at <= GAP_MS)
-                || self.absent.contains(node)
+                || self.absent.contains_key(node)
                 || *at >= alive
         };
         let at = match self.find(|case| case.node_times.get(node).is_some_and(is_its_end)) {
-            Some(at) => at,
+            Some(at) => {
+                // It has booted before the others noticed its loss, or its fencing was confirmed.
+                if self.cases[at].note_boot(event, now, alive) {
+                    self.apply_node_down(at, node);
+                }
+                at
+            }
             None => {
                 let is_same = |it: &Case| it.has_reset() && (it.first - alive).abs() <= GAP_MS;
                 let at = self.enter(self.find(is_same), event, now);
@@ -87,7 +101,7 @@ impl Tracker {
                     && now - it.last <= GAP_MS
         };
         let is_current = |at: &usize| {
-            self.absent.contains(target)
+            self.absent.contains_key(target)
                 || self.cases[*at].fencing.get(target).is_none_or(|it| !it.abandoned)
         };
         let related =
@@ -102,6 +116,7 @@ impl Tracker {
             at: None,
             failed_attempts: 0,
             abandoned: false,
+            went_down: false,
             back: false,
         };
         let time = case.time(now);
