@@ -59,8 +59,8 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
             .has(&[
                 "Incident of *ago, over after *",
                 &format!("failed *{} was lost", name(victim)),
-                "decided *start web, mail on pacemaker0",
-                &format!("away *mail * s, web * s: {} -> pacemaker0", name(victim)),
+                "decided *start shop on pacemaker0",
+                &format!("away *shop * s: {} -> pacemaker0", name(victim)),
                 "changed *by root on pacemaker01 with crm: + group shop",
                 &format!("now *{} is still away", name(victim)),
                 "more *crm history transition pacemaker0*:pe-",
@@ -86,7 +86,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
             &crm("history refresh && crm history incident"),
         )
         .has(&[&format!("failed *monitor of mail on {}: not running", name(failed_on))])
-        .has(&[&format!("away *mail * s: on {} again", name(failed_on))])
+        .has(&[&format!("away *shop * s: on {} again", name(failed_on))])
         .lacks(&["was lost"])
         .eventually()
         .check();
