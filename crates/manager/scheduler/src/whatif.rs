@@ -189,7 +189,7 @@ pub fn settle_with_fencing(
             break;
         }
         settled.record_steps(&done.steps);
-        mark_fenced_remote_nodes(&mut cib, &done.steps, settings.input.now);
+        mark_fenced_remote_nodes(&mut cib, plan.cluster(), &done.steps);
         let visible = !plan.summary.is_empty();
         let is_last = !set_agent_attributes(&mut cib, plan.cluster(), &done.steps);
         let wanted =
@@ -219,15 +219,16 @@ pub fn settle_with_fencing(
 
 /// The controller records when it has fenced a remote node, but `crm_simulate` does not. Without
 /// that record, a connection with `reconnect_interval` has its node fenced in every transition.
-fn mark_fenced_remote_nodes(cib: &mut Arc<Element>, steps: &[Step], now: i64) {
+fn mark_fenced_remote_nodes(cib: &mut Arc<Element>, cluster: &Cluster, steps: &[Step]) {
     for step in steps {
         let Step::Fence { node, op } = step else { continue };
-        let is_target = |state: &&mut Element| {
-            op != "on" && state.has("remote_node") && state.get("uname") == Some(node)
-        };
+        if op == "on" || !cluster.node_by_name(node).is_some_and(|it| cluster.is_remote_node(it)) {
+            continue;
+        }
+        let is_target = |state: &&mut Element| state.get("uname") == Some(node);
         let states = Arc::make_mut(cib).child_or_new("status");
         if let Some(state) = states.children_mut().find(is_target) {
-            state.set("node_fenced", now.to_string());
+            state.set("node_fenced", cluster.now.max(1).to_string());
         }
     }
 }

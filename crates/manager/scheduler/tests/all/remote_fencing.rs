@@ -101,7 +101,9 @@ fn a_simulation_fences_a_failed_remote_node_once() {
         let connection = format!(
             "type='remote'><instance_attributes id='p'>{parameters}</instance_attributes></primitive>"
         );
-        let cib = xml::parse(&document("").replace("type='remote'/>", &connection)).unwrap();
+        // The state that `crm_simulate` writes for a remote node lacks that attribute.
+        let text = document("").replace("remote_node='true' ", "");
+        let cib = xml::parse(&text.replace("type='remote'/>", &connection)).unwrap();
         let input = Input { now: NOW, ..Input::default() };
         let options = SettleOptions { input, ..SettleOptions::default() };
         let mut running = settle(&Arc::new(cib), options);
