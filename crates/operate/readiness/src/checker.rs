@@ -163,7 +163,7 @@ impl<'a> Checker<'a> {
             found.extend(units::check(&self.units, &name, around, &self.results));
             let unit = self.units.get(&name).unwrap_or_default();
             found.extend(unit.mount.as_ref().and_then(|(device, _)| self.device(device, at)));
-            found.extend(it.options.files.iter().filter_map(|it| units::denial(&unit, it, around)));
+            found.extend(it.options.compared().filter_map(|it| units::denial(&unit, it, around)));
         }
         match &self.network {
             Ok(network) => {

@@ -8,14 +8,15 @@ use std::io::{self, Read as _};
 use std::os::unix::ffi::OsStrExt as _;
 use std::path::{Path, PathBuf};
 
+use plans::service::files::{BYTES_MAX, FILES_MAX, FileSet};
 use ring::hmac;
 use status::readiness::CheckResult::{Passed, Risk, Unchecked};
 use status::readiness::Note;
 
 use crate::files;
 
-const BYTES_MAX: u64 = 64 << 20;
-const FILES_MAX: usize = 10_000;
+/// Begins the names of the files that `quorate service push` keeps next to those that it replaces.
+const TEMPORARY: &[u8] = b".quorate-push";
 
 pub(crate) struct Digests {
     key: Option<hmac::Key>,
@@ -26,6 +27,16 @@ pub(crate) struct Digests {
 
 fn short(tag: hmac::Tag) -> String {
     hex::encode(&tag.as_ref()[..8])
+}
+
+/// The name of a path's digest in the report. Digests with other exclusions get another name, so
+/// that no release compares them.
+pub(crate) fn label(path: &str, set: &FileSet) -> String {
+    let below = set.excluded.iter().filter(|it| Path::new(it).starts_with(path));
+    match Vec::from_iter(below.map(String::as_str)).join(", ") {
+        excluded if excluded.is_empty() => path.into(),
+        excluded => format!("{path} without {excluded}"),
+    }
 }
 
 impl Digests {
@@ -40,13 +51,14 @@ impl Digests {
     }
 
     /// The digest of a file, or of the names and contents in a folder.
-    pub fn of(&mut self, path: &str) -> Result<String, Note> {
-        let result = self.known.get(path).cloned().unwrap_or_else(|| self.compute(path));
-        self.known.insert(path.into(), result.clone());
+    pub fn of(&mut self, path: &str, set: &FileSet) -> Result<String, Note> {
+        let label = label(path, set);
+        let result = self.known.get(&label).cloned().unwrap_or_else(|| self.compute(path, set));
+        self.known.insert(label, result.clone());
         result
     }
 
-    fn compute(&self, path: &str) -> Result<String, Note> {
+    fn compute(&self, path: &str, set: &FileSet) -> Result<String, Note> {
         if !path.starts_with('/') || path.contains('*') {
             return Err(
                 Risk.note(format!("`{path}` is not compared; list absolute paths without `*`"))
@@ -59,11 +71,13 @@ impl Digests {
         match (files::file(path), &self.key) {
             (note, _) if note.verdict != Passed => Err(note),
             (_, None) => Err(unchecked(format!("the node has no {}", base::paths::COROSYNC_KEY))),
-            (_, Some(key)) => self.read(key, path.as_ref()).map_err(|it| unchecked(it.to_string())),
+            (_, Some(key)) => {
+                self.read(key, path.as_ref(), set).map_err(|it| unchecked(it.to_string()))
+            }
         }
     }
 
-    fn read(&self, key: &hmac::Key, top: &Path) -> io::Result<String> {
+    fn read(&self, key: &hmac::Key, top: &Path, set: &FileSet) -> io::Result<String> {
         let (mut sum, mut open) = (hmac::Context::with_key(key), vec![top.to_owned()]);
         let (mut count, mut bytes) = (0, 0);
         while let Some(path) = open.pop() {
@@ -72,7 +86,11 @@ impl Digests {
             if is_local && path.is_file() {
                 std::fs::File::open(&path)?.take(BYTES_MAX + 1).read_to_end(&mut content)?;
             } else if is_local && path.is_dir() && (path == top || !path.is_symlink()) {
-                let entries = path.read_dir()?.take(FILES_MAX + 1).map(|it| Ok(it?.path()));
+                let is_skipped = |it: &std::fs::DirEntry| {
+                    it.file_name().as_bytes().starts_with(TEMPORARY) || set.excludes(&it.path())
+                };
+                let entries = path.read_dir()?.filter(|it| !it.as_ref().is_ok_and(is_skipped));
+                let entries = entries.take(FILES_MAX + 1).map(|it| Ok(it?.path()));
                 let mut entries: Vec<PathBuf> = entries.collect::<io::Result<_>>()?;
                 entries.sort();
                 count += entries.len();

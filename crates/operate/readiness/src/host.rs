@@ -2,7 +2,7 @@
 
 use status::readiness::{CheckResult, Host};
 
-use crate::digests::Digests;
+use crate::digests::{Digests, label};
 use crate::results::Results;
 use crate::round::Round;
 use crate::{Checker, Purpose, Resource, addresses, rejoin, resources, state};
@@ -55,11 +55,16 @@ pub(crate) fn check_resources(
     };
     for (at, it) in all.iter().enumerate().filter(|it| is_selected(it.1)) {
         let (id, mut notes) = (it.id().to_owned(), checker.check(at));
-        for path in
-            it.options.files.iter().filter(|_| it.config.is_allowed && it.options.is_enabled)
+        for path in it.options.compared().filter(|_| it.config.is_allowed && it.options.is_enabled)
         {
-            match digests.of(path) {
-                Ok(sum) => _ = found.files.entry(id.clone()).or_default().insert(path.clone(), sum),
+            match digests.of(path, &it.options.files) {
+                Ok(sum) => {
+                    _ = found
+                        .files
+                        .entry(id.clone())
+                        .or_default()
+                        .insert(label(path, &it.options.files), sum)
+                }
                 Err(note) => {
                     notes.retain(|it| it.text != note.text);
                     notes.push(note);

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use agents::{AgentName, Class};
+use plans::service::files::FileSet;
 use scheduler::Input;
 use scheduler::candidates::{Candidate, candidates};
 use scheduler::text::{parse_bool, parse_ms};
@@ -24,7 +25,7 @@ pub struct Resource {
 pub(crate) struct Options {
     pub is_enabled: bool,
     pub command: Option<String>,
-    pub files: Vec<String>,
+    pub files: FileSet,
     /// The administrator has seen that the agent's validation is harmless.
     pub validates: bool,
     pub timeout: Duration,
@@ -33,6 +34,11 @@ pub(crate) struct Options {
 }
 
 impl Options {
+    /// The paths that must be equal on all nodes.
+    pub fn compared(&self) -> impl Iterator<Item = &String> {
+        self.files.paths.iter().filter(|it| !self.files.excludes(it.as_ref()))
+    }
+
     fn of(primitive: &Element) -> Options {
         let mut all = primitive.children_named("operations").flat_map(Element::children);
         let op = all.find(|it| it.get("name") == Some("readiness"));
@@ -45,7 +51,7 @@ impl Options {
         Options {
             is_enabled: op.and_then(|it| parse_bool(it.get("enabled")?)) != Some(false),
             command: get("command").filter(|it| !it.is_empty()).map(str::to_owned),
-            files: plans::service::files_in(get("files").unwrap_or_default()),
+            files: FileSet::new(&plans::service::files_in(get("files").unwrap_or_default())),
             validates: get("validate").and_then(parse_bool) == Some(true),
             timeout: timeout_ms
                 .filter(|it| *it > 0)

@@ -2,10 +2,11 @@ use std::fs;
 use std::os::unix::fs::symlink;
 
 use agents::unit::Definition;
+use plans::service::files::FileSet;
 use scheduler::Input;
 use status::readiness::CheckResult::{self, Fails, Passed, Unchecked};
 
-use crate::digests::Digests;
+use crate::digests::{Digests, label};
 use crate::{Checker, Purpose, Resource, resources, units};
 
 fn on_b(primitives: &str, constraints: &str) -> Vec<Resource> {
@@ -122,7 +123,9 @@ fn of_the_paths_in_a_command_only_the_inputs_are_needed() {
 fn a_digest_depends_on_the_content_the_path_and_the_key() {
     let folder = tempfile::tempdir().unwrap();
     let path = |name| folder.path().join(name).display().to_string();
-    let of = |key: &str, name| Digests::new(key.as_bytes(), Vec::new()).of(&path(name));
+    let of = |key: &str, name| {
+        Digests::new(key.as_bytes(), Vec::new()).of(&path(name), &FileSet::default())
+    };
     ["a", "b"].into_iter().for_each(|name| fs::write(path(name), "secret").unwrap());
     symlink(folder.path(), path("loop")).unwrap();
     let before = of("k", "").unwrap();
@@ -132,4 +135,30 @@ fn a_digest_depends_on_the_content_the_path_and_the_key() {
     fs::write(path("b"), "other").unwrap();
     assert_ne!(of("k", "").unwrap(), before);
     assert_eq!([of("", "a"), of("k", "c")].map(|it| it.unwrap_err().verdict), [Unchecked, Fails]);
+}
+
+#[test]
+fn a_digest_skips_own_and_temporary_files() {
+    let folder = tempfile::tempdir().unwrap();
+    let top = folder.path().to_str().unwrap();
+    let set = FileSet::new(&[top.into(), format!("!{top}/own"), "!/other".into()]);
+    let of = |set| Digests::new(b"k", Vec::new()).of(top, set).unwrap();
+    let (plain, write) = (FileSet::default(), |name| fs::write(folder.path().join(name), "x"));
+    let before = of(&plain);
+    write(".quorate-push.old.a").unwrap();
+    assert_eq!(of(&plain), before);
+    write("own").unwrap();
+    assert_eq!(of(&set), before);
+    assert_ne!(of(&plain), before);
+    write("owner").unwrap();
+    assert_ne!(of(&set), before);
+    assert_eq!(label(top, &set), format!("{top} without {top}/own"));
+    assert_eq!(label("/etc/app", &set), "/etc/app");
+}
+
+#[test]
+fn a_digest_is_that_of_release_0_4() {
+    // HMAC-SHA256 of the path and the empty content, each after its length.
+    let digest = Digests::new(b"k", Vec::new()).of("/dev/null", &FileSet::default());
+    assert_eq!(digest.unwrap(), "fae9128c20eafc27");
 }

@@ -42,8 +42,11 @@ impl Readiness {
         fn parse<T: serde::de::DeserializeOwned>(it: (String, String)) -> Option<(String, T)> {
             Some((it.0, serde_json::from_str(&it.1).ok()?))
         }
+        let mut hosts: BTreeMap<String, Report<Host>> =
+            values(Part::Host.attribute()).into_iter().filter_map(parse).collect();
+        hosts.values_mut().for_each(|it| it.found.drop_digests_of_own_files());
         Readiness {
-            hosts: values(Part::Host.attribute()).into_iter().filter_map(parse).collect(),
+            hosts,
             fencing: values(Part::Fencing.attribute()).into_iter().filter_map(parse).collect(),
             ..Readiness::default()
         }

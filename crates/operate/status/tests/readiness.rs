@@ -209,3 +209,21 @@ fn a_node_that_acls_hide_is_not_named_and_makes_no_other_ready() {
         ReadyState::Unknown
     );
 }
+
+#[test]
+fn a_release_that_ignores_an_exclusion_is_not_called_different() {
+    let mut sent = reports("123");
+    for it in sent.hosts.values_mut() {
+        let text = "`!/etc/x/own` is not compared; list absolute paths without `*`";
+        it.found.resources.insert("web".into(), vec![CheckResult::Risk.note(text)]);
+    }
+    let values = sent.hosts.iter().map(|it| (it.0.clone(), serde_json::to_string(it.1).unwrap()));
+    let read = Readiness::read(|name| values.clone().filter(|_| name.ends_with("host")).collect());
+    let view = view(read, USUAL);
+    assert_eq!(answer(&view, "b").state, ReadyState::Unknown);
+    assert_eq!(listed(&view), []);
+}
+
+fn answer(view: &View, node: &str) -> NodeReadiness {
+    view.readiness.judge(&view.sched.placement(), NOW).answer("web", node)
+}

@@ -80,6 +80,17 @@ pub struct Host {
 }
 
 impl Host {
+    /// Release 0.4.0 reports an exclusion as an invalid path, and its digests include those files.
+    pub(super) fn drop_digests_of_own_files(&mut self) {
+        let is_exclusion = |it: &Note| it.verdict == CheckResult::Risk && it.text.starts_with("`!");
+        for (id, notes) in self.resources.iter_mut().filter(|it| it.1.iter().any(is_exclusion)) {
+            self.files.remove(id);
+            notes.retain(|it| !is_exclusion(it));
+            let text = "whether its files are equal: that node's release cannot exclude files";
+            notes.push(CheckResult::Unchecked.note(text));
+        }
+    }
+
     /// Identifies how many checks of which resources have failed; `None` if no check has. The texts
     /// do not count, because a program may print another one each time.
     pub fn failures_key(&self) -> Option<u64> {
