@@ -75,6 +75,11 @@ pub fn group_id(name: &str) -> Option<u32> {
     Group::from_name(name).ok().flatten().map(|group| group.gid.as_raw())
 }
 
+/// The name of a group id.
+pub fn group_name(gid: u32) -> Option<String> {
+    Group::from_gid(Gid::from_raw(gid)).ok().flatten().map(|group| group.name)
+}
+
 /// The groups a user belongs to, by primary group and membership.
 pub fn groups_of_user(name: &str) -> Vec<String> {
     let Some(user) = user(name) else { return Vec::new() };

@@ -12,6 +12,7 @@ use crate::grammar::DefaultsKind;
 /// Names in common use that are not in the settings tables.
 const EXTRA_NAMES: &[&str] = &[
     status::last_test::ATTRIBUTE,
+    status::last_test::NODES_ATTRIBUTE,
     scheduler::services::EXPENDABLE,
     "container",
     "last-lrm-refresh",

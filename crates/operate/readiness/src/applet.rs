@@ -11,9 +11,12 @@ use status::clock;
 use status::readiness::{Host, Report};
 
 use crate::round::{Round, read_view};
-use crate::{fence_devices, host, survey};
+use crate::{fence_devices, host, state, survey};
 
 const NICE: i32 = 10;
+/// When this node last asked for a round.
+const REQUESTED: &str = "requested";
+const REQUEST_PAUSE_S: u64 = 60;
 
 pub(crate) fn main(args: &[String]) -> i32 {
     let part =
@@ -44,11 +47,11 @@ fn exit_with_worker() {
 }
 
 fn run(part: Part, requests: Requests) -> Option<()> {
-    let (node, attrd) = (admin::nodes::local_name().ok()?, Attrd::connect(PROGRAM).ok()?);
-    let mut round = Round { node, view: read_view()?, requests, attrd };
+    let (node, mut attrd) = (admin::nodes::local_name().ok()?, Attrd::connect(PROGRAM).ok()?);
+    let reports = read_from(&mut attrd);
+    let mut round = Round { node, view: read_view()?, requests, attrd, reports };
     let (at, answers) = (round.view.now, requests.of(part));
-    let mut before = read_from(&mut round.attrd);
-    let is_requested = before.answered(&round.node, part).unwrap_or(0) < answers;
+    let is_requested = round.reports.answered(&round.node, part).unwrap_or(0) < answers;
     if !is_requested {
         // The normal priority works, too.
         let _ = rustix::process::setpriority_process(None, NICE);
@@ -60,14 +63,24 @@ fn run(part: Part, requests: Requests) -> Option<()> {
     }
     let mut found = host::check(&mut round, is_requested)?;
     found.surveys = survey::answers(&mut round);
-    let has_new_files =
-        before.hosts.remove(&round.node).is_some_and(|it| it.found.files != found.files);
+    let before = round.reports.hosts.remove(&round.node).map(|it| it.found);
+    let has_new_files = before.as_ref().is_some_and(|it| {
+        (&it.files, &it.listings, &it.unit_files)
+            != (&found.files, &found.listings, &found.unit_files)
+    });
+    let known = before.unwrap_or_default().usage;
+    let has_new_unit = found.usage.keys().any(|id| !known.contains_key(id));
+    let has_new_usage = found.usage.iter().any(|(id, it)| known.get(id) != Some(it));
     // The worker soon starts another round for failures that are new.
     let failures = found.failures_key();
     round.publish(part, &Report { at, answers, found })?;
     failures.inspect(|key| print!("{key}"));
-    // The files may have changed on all nodes.
-    if has_new_files && !is_requested {
+    // The files may have changed on all nodes, and the standbys have compared themselves with the
+    // old usage. That may change in every round, so one request must not cause the next for ever.
+    let is_due = || state::uptime_s().abs_diff(state::load(REQUESTED)) >= REQUEST_PAUSE_S;
+    if has_new_files && !is_requested || has_new_unit || has_new_usage && is_due() {
+        // Without the file, the next request only comes sooner.
+        let _ = state::store(REQUESTED, &state::uptime_s());
         request(&mut round.attrd, &round.view, Scope::Hosts).ok()?;
     }
     Some(())

@@ -3,11 +3,13 @@
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
+use std::rc::Rc;
 
 use admin::validate_all;
 use agents::builtin::{Network, address_in};
 use agents::secrets::{self, SECRETS_DIR};
 use agents::systemd::unit_name;
+use agents::unit::Definition;
 use agents::units::Units;
 use agents::{AgentDirs, AgentName, Class};
 use status::problems::Problem;
@@ -140,9 +142,17 @@ impl<'a> Checker<'a> {
         found
     }
 
+    pub(crate) fn around(&self, at: usize) -> Surroundings<'_> {
+        Surroundings { mounts: &self.unmounted, maker: self.makers[at] }
+    }
+
+    pub(crate) fn unit(&self, it: &Resource) -> Option<Rc<Definition>> {
+        self.units.get(&unit_of(it, &self.installed)?).ok()
+    }
+
     fn needs(&self, at: usize) -> Vec<Note> {
         let (it, agent) = (&self.all[at], &self.all[at].agent);
-        let around = Surroundings { mounts: &self.unmounted, maker: self.makers[at] };
+        let around = self.around(at);
         let mut found = vec![match agent.class {
             _ if agent.is_plain() && self.installed.exists(agent) => {
                 Passed.note(format!("{agent} is installed"))

@@ -3,26 +3,40 @@
 //! They are keyed with the cluster key, which only root reads, and include the path. So a reader of
 //! the reports can neither test a guess of the content, nor compare it with another file's.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Read as _};
 use std::os::unix::ffi::OsStrExt as _;
+use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
+use pacemaker_client::account;
 use plans::service::files::{BYTES_MAX, FILES_MAX, FileSet};
 use ring::hmac;
 use status::readiness::CheckResult::{Passed, Risk, Unchecked};
-use status::readiness::Note;
+use status::readiness::{Host, Listing, Note};
 
-use crate::files;
+use crate::{files, units};
 
 /// Begins the names of the files that `quorate service push` keeps next to those that it replaces.
 const TEMPORARY: &[u8] = b".quorate-push";
+
+/// A larger file is not a configuration that names paths.
+const TEXT_BYTES_MAX: usize = 1 << 20;
+const NAMED_MAX: usize = 1000;
+
+#[derive(Clone, Debug, Default, PartialEq)]
+pub(crate) struct Digest {
+    pub sum: String,
+    pub listing: Listing,
+    /// The absolute paths in the files' text, outside of comments.
+    pub named: BTreeSet<String>,
+}
 
 pub(crate) struct Digests {
     key: Option<hmac::Key>,
     /// The folders that the cluster mounts. An open file there could make a stop fail.
     mounts: Vec<(PathBuf, String)>,
-    known: BTreeMap<String, Result<String, Note>>,
+    known: BTreeMap<String, Result<Digest, Note>>,
 }
 
 fn short(tag: hmac::Tag) -> String {
@@ -35,8 +49,29 @@ pub(crate) fn label(path: &str, set: &FileSet) -> String {
     let below = set.excluded.iter().filter(|it| Path::new(it).starts_with(path));
     match Vec::from_iter(below.map(String::as_str)).join(", ") {
         excluded if excluded.is_empty() => path.into(),
-        excluded => format!("{path} without {excluded}"),
+        excluded => [path, Host::WITHOUT, &excluded].concat(),
     }
+}
+
+fn named_paths<'a>(file: &Path, content: &'a [u8]) -> impl Iterator<Item = &'a str> + use<'a> {
+    // Debian's applications read these files only through the links in another folder.
+    let is_used = !file.iter().any(|it| it.as_bytes().ends_with(b"-available"));
+    let text = Some(content).filter(|it| is_used && it.len() <= TEXT_BYTES_MAX);
+    let lines = text.and_then(|it| str::from_utf8(it).ok()).unwrap_or_default().lines();
+    let lines = lines.filter_map(|it| it.split('#').next()).map(str::trim_start);
+    let lines = lines.filter(|it| !it.starts_with(';') && !it.starts_with("//"));
+    lines.flat_map(units::paths_in).filter(|it| !it.starts_with("//"))
+}
+
+/// Owners are compared by name, because their ids may differ between the nodes.
+fn permissions(path: &Path, owners: &mut BTreeMap<(u32, u32), String>) -> String {
+    let Ok(file) = path.metadata() else { return String::new() };
+    let (uid, gid) = (file.uid(), file.gid());
+    let owner = owners.entry((uid, gid)).or_insert_with(|| {
+        let user = account::user_name(uid).unwrap_or(uid.to_string());
+        format!("{user}:{}", account::group_name(gid).unwrap_or(gid.to_string()))
+    });
+    format!("{owner} {:o}", file.mode() & 0o7777)
 }
 
 impl Digests {
@@ -50,15 +85,19 @@ impl Digests {
         self.key.as_ref().map(|it| short(hmac::sign(it, b""))).unwrap_or_default()
     }
 
+    pub fn of_bytes(&self, bytes: &[u8]) -> Option<String> {
+        self.key.as_ref().map(|it| short(hmac::sign(it, bytes)))
+    }
+
     /// The digest of a file, or of the names and contents in a folder.
-    pub fn of(&mut self, path: &str, set: &FileSet) -> Result<String, Note> {
+    pub fn of(&mut self, path: &str, set: &FileSet) -> Result<Digest, Note> {
         let label = label(path, set);
         let result = self.known.get(&label).cloned().unwrap_or_else(|| self.compute(path, set));
         self.known.insert(label, result.clone());
         result
     }
 
-    fn compute(&self, path: &str, set: &FileSet) -> Result<String, Note> {
+    fn compute(&self, path: &str, set: &FileSet) -> Result<Digest, Note> {
         if !path.starts_with('/') || path.contains('*') {
             return Err(
                 Risk.note(format!("`{path}` is not compared; list absolute paths without `*`"))
@@ -77,9 +116,10 @@ impl Digests {
         }
     }
 
-    fn read(&self, key: &hmac::Key, top: &Path, set: &FileSet) -> io::Result<String> {
+    fn read(&self, key: &hmac::Key, top: &Path, set: &FileSet) -> io::Result<Digest> {
         let (mut sum, mut open) = (hmac::Context::with_key(key), vec![top.to_owned()]);
         let (mut count, mut bytes) = (0, 0);
+        let (mut found, mut owners) = (Digest::default(), BTreeMap::new());
         while let Some(path) = open.pop() {
             let mut content = Vec::new();
             let is_local = files::mounted_by(&self.mounts, &path.to_string_lossy()).is_none();
@@ -101,11 +141,22 @@ impl Digests {
                 let limit = format!("it has over {FILES_MAX} files or {} MB", BYTES_MAX >> 20);
                 return Err(io::Error::other(limit));
             }
+            let mut own = hmac::Context::with_key(key);
             for part in [path.as_os_str().as_bytes(), &content] {
-                sum.update(&(part.len() as u64).to_be_bytes());
-                sum.update(part);
+                for sum in [&mut sum, &mut own] {
+                    sum.update(&(part.len() as u64).to_be_bytes());
+                    sum.update(part);
+                }
             }
+            let own = own.sign().as_ref().first_chunk().map_or(0, |it| u32::from_be_bytes(*it));
+            let name = path.strip_prefix(top).unwrap_or(&path).to_string_lossy();
+            let name = base::text::for_xml(&base::text::escape_line(&name)).to_string();
+            let permissions =
+                if is_local { permissions(&path, &mut owners) } else { String::new() };
+            found.listing.add(name, own, permissions);
+            let room = NAMED_MAX.saturating_sub(found.named.len());
+            found.named.extend(named_paths(&path, &content).take(room).map(str::to_owned));
         }
-        Ok(short(sum.sign()))
+        Ok(Digest { sum: short(sum.sign()), ..found })
     }
 }

@@ -17,6 +17,7 @@ use pacemaker_client::fenced::Fenced;
 use pacemaker_client::readiness::PROGRAM;
 use programs::wait;
 use scheduler::fence_devices::{FenceDevice, fence_devices};
+use scheduler::text::parse_ms;
 use serde::{Deserialize, Serialize};
 use status::coverage::{Effect, Known, Obstacle, coverage};
 use status::readiness::CheckResult::{Fails, Passed, Risk, Unchecked};
@@ -25,7 +26,7 @@ use status::{FenceEvent, FenceState, clock};
 
 use crate::fence_pace::{Occasion, Pace};
 use crate::round::Round;
-use crate::{resources, state};
+use crate::{Resource, resources, state};
 
 const STATE: &str = "fencing";
 /// Is set, to the time, while the node asks a device.
@@ -35,6 +36,13 @@ const ASKING_MAX: Duration = Duration::from_secs(180);
 /// Their action `status` does not report the power, and some write to the disk for it.
 const STORAGE_AGENTS: [&str; 4] = ["fence_sbd", "external/sbd", "fence_scsi", "fence_mpath"];
 const EXIT_OFF: i32 = 2;
+const IS_OFF: &str = "it reports that this running node is off, so it may control another host";
+const NO_ANSWER: &str = "the device, which did not answer";
+/// For so long after a fencing, the membership may still have the node.
+const FENCED_S: i64 = 120;
+/// The longest timeout of an operation that applies here. It fits into [`ASKING_MAX`].
+const TIMEOUT_MAX: Duration = Duration::from_secs(150);
+const RETRY_PAUSE: Duration = Duration::from_secs(1);
 
 #[derive(Default, Serialize, Deserialize)]
 struct State {
@@ -71,12 +79,11 @@ pub(crate) fn check(round: &mut Round) -> Fencing {
     let all = resources(&round.view.cib, &round.node, round.input());
     for device in fence_devices(&round.view.cib, &round.node, round.input()).devices {
         let id = device.id.to_string();
-        let options = all.iter().find(|it| it.id() == id).map(|it| &it.options);
-        let Some((targets, options)) = targets.remove(&id).zip(options.filter(|it| it.is_enabled))
-        else {
+        let resource = all.iter().find(|it| it.id() == id && it.options.is_enabled);
+        let Some((targets, resource)) = targets.remove(&id).zip(resource) else {
             continue;
         };
-        let question = match Question::new(&device, &targets, options.timeout) {
+        let question = match Question::new(&device, &targets, timeout(resource)) {
             Ok(question) => question,
             Err(why) => {
                 found.insert(id, same_for_all(&targets, &Fails.note(why)));
@@ -97,19 +104,53 @@ pub(crate) fn check(round: &mut Round) -> Fencing {
             if let Some(answer) =
                 state::store(STATE, &state).ok().and_then(|()| question.ask(round, &mut fencer))
             {
-                if answer.targets.values().all(|it| it.verdict != Fails) {
+                let has_failed = |it: &Note| it.verdict == Fails || it.text.starts_with(NO_ANSWER);
+                if !answer.targets.values().any(has_failed) {
                     pace.succeed();
                 }
                 last = answer;
             }
             round.set(ASKING, None);
-            state.devices.insert(id.clone(), (pace, last.clone()));
         }
+        if excuse_lost_nodes(&mut last, round) {
+            pace = Pace::default();
+        }
+        state.devices.insert(id.clone(), (pace, last.clone()));
         found.insert(id, last);
     }
     // If this fails, the attempts count as failed.
     let _ = state::store(STATE, &state);
     found
+}
+
+/// The fencer gives the device as long as its start or its monitor may take.
+fn timeout(device: &Resource) -> Duration {
+    let all = device.config.xml.children_named("operations").flat_map(xml::Element::children);
+    let monitors = all.filter(|it| it.get("name") == Some("monitor"));
+    let times = monitors.filter_map(|it| u64::try_from(parse_ms(it.get("timeout")?)?).ok());
+    let longest = times.map(Duration::from_millis).fold(device.config.start_timeout, Duration::max);
+    longest.min(TIMEOUT_MAX).max(device.options.timeout)
+}
+
+/// A device is right to call a node off that has failed or was fenced, although the membership had
+/// it still. Returns true if the device must be asked again.
+fn excuse_lost_nodes(device: &mut Device, round: &Round) -> bool {
+    let mut is_open = false;
+    for (target, note) in device.targets.iter_mut().filter(|it| it.1.text == IS_OFF) {
+        let sched = &round.view.sched;
+        let node = sched.node_by_name(target).map(|it| &sched.nodes[it]);
+        let history = Fenced::connect(PROGRAM).ok().and_then(|mut it| it.history(None, 0).ok());
+        let was_fenced = history.into_iter().flatten().map(|it| FenceEvent::of(&it)).any(|it| {
+            it.target == *target
+                && it.state == FenceState::Success
+                && it.completed >= device.asked_at.saturating_sub(FENCED_S)
+        });
+        if was_fenced || node.is_none_or(|it| !it.online || it.unclean) {
+            *note = Unchecked.note("the power of a node that has just left the cluster");
+            is_open = true;
+        }
+    }
+    is_open
 }
 
 fn same_for_all(targets: &BTreeSet<String>, note: &Note) -> Device {
@@ -210,11 +251,27 @@ impl<'a> Question<'a> {
                 capabilities,
             };
             let limit = Duration::from_secs(parameters.timeout_s(action).unwrap_or(0).into());
-            let ran = run(&self.program.command(&call), limit.max(self.timeout), fencer)?;
+            let (command, limit) = (self.program.command(&call), limit.max(self.timeout));
+            let began = Instant::now();
+            let mut ran = run(&command, limit, fencer)?;
+            // As in the fencer, the attempts share the time.
+            for _ in 1..parameters.tries(action) {
+                let has_answered = matches!(ran.ended, Ended::Exited(0) | Ended::TimedOut)
+                    || target.is_some() && matches!(ran.ended, Ended::Exited(EXIT_OFF));
+                let left = limit.checked_sub(began.elapsed() + RETRY_PAUSE);
+                let Some(left) = left.filter(|_| !has_answered) else { break };
+                std::thread::sleep(RETRY_PAUSE);
+                match run(&command, left, fencer)? {
+                    // An attempt that was cut short says nothing about the cause.
+                    Finished { ended: Ended::TimedOut, .. } => break,
+                    next => ran = next,
+                }
+            }
             Some(match (&ran.ended, node) {
-                (Ended::Exited(EXIT_OFF), Some(node)) if node.online => Risk.note(
-                    "it reports that this running node is off, so it may control another host",
-                ),
+                (Ended::Exited(EXIT_OFF), Some(node)) if node.online => Risk.note(IS_OFF),
+                (Ended::TimedOut, _) => {
+                    Unchecked.note(format!("{NO_ANSWER} within {} s", limit.as_secs()))
+                }
                 (Ended::Exited(0), _) | (Ended::Exited(EXIT_OFF), Some(_)) => Passed.note(""),
                 (ended, _) => {
                     let said = base::secrets::redact_output(&ran.stderr, &self.secrets);

@@ -8,7 +8,7 @@ use std::time::Duration;
 use pacemaker_client::account;
 use programs::Program;
 use status::readiness::CheckResult::{Fails, Passed, Unchecked};
-use status::readiness::Note;
+use status::readiness::{Access, Note};
 
 /// The kernel's limit.
 const LINKS_MAX: usize = 40;
@@ -143,12 +143,6 @@ fn account(kind: &str, name: &str, exists: bool) -> Note {
         true => Passed.note(format!("the {kind} {name} exists")),
         false => Fails.note(format!("no {kind} {name}")),
     }
-}
-
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Access {
-    Read,
-    Write,
 }
 
 /// Whether the permission bits keep a user from a file. Access control lists and capabilities may

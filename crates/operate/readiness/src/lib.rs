@@ -5,6 +5,7 @@
 //! answers from the reports of all nodes. `quorate import --check` calls the [`Checker`] directly.
 
 mod addresses;
+mod alerts;
 mod applet;
 mod boot;
 mod checker;
@@ -15,6 +16,9 @@ mod fence_pace;
 mod files;
 mod host;
 mod mounts;
+mod processes;
+mod proposals;
+mod reach;
 mod rejoin;
 mod resource;
 mod results;
@@ -23,11 +27,14 @@ mod state;
 mod survey;
 #[cfg(test)]
 mod tests;
+mod unit_extras;
 mod units;
+mod usage;
 mod validation;
 
 pub use checker::{Checker, Purpose, of_change};
 pub use files::program;
+pub use proposals::{Proposals, proposals};
 pub use resource::{Resource, resources};
 
 pub fn applets() -> Vec<base::Applet> {

@@ -14,7 +14,11 @@ use status::readiness::Note;
 use crate::checker::device_path;
 use crate::files;
 
-const FINDMNT_TIMEOUT: Duration = Duration::from_secs(10);
+const TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The types that blkid(8) names as mount(8) does.
+const DISK_TYPES: [&str; 9] =
+    ["btrfs", "ext2", "ext3", "ext4", "f2fs", "gfs2", "ocfs2", "vfat", "xfs"];
 
 #[derive(Deserialize)]
 struct Table {
@@ -43,7 +47,7 @@ fn table(file: &Path) -> Result<Vec<Entry>, String> {
     let options =
         ["--json", "--list", "--nofsroot", "--output=SOURCE,TARGET,OPTIONS", "--tab-file"];
     let findmnt = Program::new("findmnt").args(options).arg(file);
-    let output = findmnt.output(FINDMNT_TIMEOUT).map_err(|it| it.to_string())?;
+    let output = findmnt.output(TIMEOUT).map_err(|it| it.to_string())?;
     // It fails without a message if the table is empty.
     if output.stdout.is_empty() && output.status.code() == Some(1) && output.stderr.is_empty() {
         return Ok(Vec::new());
@@ -107,6 +111,20 @@ impl<'a> NewMount<'a> {
         Ok(None)
     }
 
+    /// A refusal if the device has another type. A device that this node cannot read gets none.
+    pub fn other_type(&self) -> Option<Note> {
+        let Mount { device, kind, .. } = self.mount;
+        DISK_TYPES.contains(&kind).then_some(())?;
+        let options = ["--probe", "--output=value", "--match-tag=TYPE", "--"];
+        let found = Program::new("blkid").args(options).arg(&self.device).text(TIMEOUT).ok()?;
+        let found = found.trim();
+        let fits = found.is_empty() || found == kind || kind == "ext4" && found.starts_with("ext");
+        (!fits).then(|| {
+            Fails
+                .note(format!("{device} contains {found}, not {kind}; correct the type in --mount"))
+        })
+    }
+
     /// The reasons to refuse it, and the errors of the checks that gave no answer.
     pub fn conflicts(&self, units: Option<&Units>) -> (Vec<Note>, Vec<Note>) {
         let listed = |file: &Path, effect: &str| {
@@ -136,6 +154,20 @@ impl<'a> NewMount<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn another_type_of_file_system_is_refused() {
+        let disk = tempfile::NamedTempFile::new().unwrap();
+        disk.as_file().set_len(4 << 20).unwrap();
+        let refusal = |kind: &str| {
+            let text = format!("{}:/mnt:{kind}", disk.path().display());
+            NewMount::new(Mount::parse(&text).unwrap(), None).other_type()
+        };
+        assert_eq!(refusal("xfs"), None);
+        Program::new("mkfs.ext3").arg("-q").arg(disk.path()).text(TIMEOUT * 6).unwrap();
+        assert!(refusal("xfs").unwrap().text.contains("contains ext3, not xfs"));
+        assert_eq!(["ext3", "ext4", "auto"].map(refusal), [None, None, None]);
+    }
 
     #[test]
     fn a_second_mount_is_found_in_any_spelling() {

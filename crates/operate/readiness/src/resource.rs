@@ -92,6 +92,12 @@ impl Resource {
         self.agent.provider.as_deref() == Some("quorate")
     }
 
+    /// The node that runs it connects to a remote or guest node.
+    pub(crate) fn needs_remote_key(&self) -> bool {
+        let get = |name| self.config.xml.get(name);
+        cib::connections::is_agent(get("class").unwrap_or_default(), get("provider"), self.kind())
+    }
+
     pub(crate) fn is_address(&self) -> bool {
         self.agent.class == Class::Ocf && matches!(self.kind(), "IPaddr" | "IPaddr2")
     }

@@ -8,7 +8,7 @@ use pacemaker_client::attrd::{Attrd, Update, Which};
 use pacemaker_client::readiness::{PROGRAM, Part, Requests};
 use scheduler::Input;
 use status::problems::{is_serving, services};
-use status::readiness::Note;
+use status::readiness::{Note, Readiness};
 use status::{View, clock};
 
 /// These limits keep a report far below the size of a message.
@@ -20,6 +20,8 @@ pub(crate) struct Round {
     pub view: View,
     pub requests: Requests,
     pub attrd: Attrd,
+    /// As they were when the round began.
+    pub reports: Readiness,
 }
 
 pub(crate) fn read_view() -> Option<View> {

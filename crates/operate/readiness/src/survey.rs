@@ -49,6 +49,7 @@ fn answer(round: &Round, question: &Question) -> Option<Survey> {
     let is_checked = |it: &Resource| is_member(it) && !private.iter().any(|unit| unit == it.kind());
     survey.found = host::check_resources(round, &all, is_checked, &mut Results::default());
     survey.found.rejoin.clear();
+    survey.found.usage.clear();
     let network = Network::read().ok()?;
     for (id, note) in
         addresses::conflicts(all.iter().filter(|it| new_address(it).is_some()), &network)
@@ -74,7 +75,10 @@ fn answer(round: &Round, question: &Question) -> Option<Survey> {
     let [was, mount] = [&old, &question.parts].map(|it| Mount::parse(it.mount.as_ref()?));
     let mut members = all.iter().filter(|it| is_member(it));
     if let Some(mount) = mount.filter(|_| was != mount) {
-        let (refusals, errors) = NewMount::new(mount, was).conflicts(has_systemd.then_some(&units));
+        let new = NewMount::new(mount, was);
+        let (refusals, errors) = new.conflicts(has_systemd.then_some(&units));
+        let is_trusted = parts.mount == question.parts.mount;
+        survey.refusals.extend(is_trusted.then(|| new.other_type()).flatten());
         survey.refusals.extend(refusals);
         survey.second_copies.extend(errors.iter().cloned());
         // With roles, the draft lacks the mount.

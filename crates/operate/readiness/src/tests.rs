@@ -7,6 +7,7 @@ use scheduler::Input;
 use status::readiness::CheckResult::{self, Fails, Passed, Unchecked};
 
 use crate::digests::{Digests, label};
+use crate::unit_extras::Extras;
 use crate::{Checker, Purpose, Resource, resources, units};
 
 fn on_b(primitives: &str, constraints: &str) -> Vec<Resource> {
@@ -113,7 +114,7 @@ fn of_the_paths_in_a_command_only_the_inputs_are_needed() {
             working_folder: Some("/no".into()),
             ..Definition::default()
         };
-        let notes = units::needs("x", &unit, around, &Default::default());
+        let notes = units::needs("x", &unit, None, around, &Default::default());
         assert_eq!(notes.first().map_or(Passed, |it| it.verdict), verdict, "{argument}");
     }
     assert_eq!(around.file(link.to_str().unwrap()).verdict, Unchecked);
@@ -160,5 +161,32 @@ fn a_digest_skips_own_and_temporary_files() {
 fn a_digest_is_that_of_release_0_4() {
     // HMAC-SHA256 of the path and the empty content, each after its length.
     let digest = Digests::new(b"k", Vec::new()).of("/dev/null", &FileSet::default());
-    assert_eq!(digest.unwrap(), "fae9128c20eafc27");
+    assert_eq!(digest.unwrap().sum, "fae9128c20eafc27");
+}
+
+#[test]
+fn only_the_paths_below_the_mounts_of_a_unit_are_skipped() {
+    let unit = Definition {
+        has_own_mounts: true,
+        programs: vec!["/no/proxy".into(), "/no/box/tool".into()],
+        ..Definition::default()
+    };
+    let verdicts = |extras: Option<&Extras>| {
+        let notes = units::needs("x", &unit, extras, Default::default(), &Default::default());
+        Vec::from_iter(notes.iter().map(|it| it.verdict))
+    };
+    let mut extras = Extras { bind_targets: vec!["/no/box".into()], ..Extras::default() };
+    assert_eq!(verdicts(Some(&extras)), [Fails, Unchecked]);
+    extras.has_own_root = true;
+    assert_eq!([verdicts(Some(&extras)), verdicts(None)], [[Unchecked]; 2]);
+}
+
+#[test]
+fn the_paths_in_a_configuration_are_found_outside_of_comments() {
+    let file = tempfile::NamedTempFile::new().unwrap();
+    fs::write(&file, "path =\t/srv/a # /no\n; /no\n<Directory \"/srv/b\">\nurl http://h/no;\n")
+        .unwrap();
+    let digest =
+        Digests::new(b"k", Vec::new()).of(file.path().to_str().unwrap(), &FileSet::default());
+    assert_eq!(Vec::from_iter(digest.unwrap().named), ["/srv/a", "/srv/b"]);
 }

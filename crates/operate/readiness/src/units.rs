@@ -6,10 +6,11 @@ use std::time::Duration;
 use agents::unit::Definition;
 use agents::units::Units;
 use status::readiness::CheckResult::{Fails, Passed, Risk, Unchecked};
-use status::readiness::Note;
+use status::readiness::{Access, Note};
 
-use crate::files::{self, Access, Surroundings, guess, is_below};
+use crate::files::{self, Surroundings, guess, is_below};
 use crate::results::Results;
+use crate::unit_extras::Extras;
 use crate::{Resource, commands, validation};
 
 /// A service usually reads such files, and does not create them.
@@ -46,7 +47,8 @@ pub(crate) fn check(
         let own = unit.required.iter().filter(|it| it.ends_with(".mount")).filter_map(unmounted);
         let mounts = &Vec::from_iter(around.mounts.iter().cloned().chain(own));
         let around = Surroundings { maker: around.maker.or(maker.map(|it| &**it)), mounts };
-        let notes = needs(&name, &unit, around, results);
+        let extras = unit.has_own_mounts.then(|| Extras::read(&name)).flatten();
+        let notes = needs(&name, &unit, extras.as_ref(), around, results);
         // A required unit whose condition is false is skipped.
         let is_first = seen.is_empty() || unit.load_error.is_some();
         found.extend(notes.into_iter().map(|it| if is_first { it } else { guess(it) }));
@@ -57,12 +59,13 @@ pub(crate) fn check(
 }
 
 /// The absolute paths in arguments such as `--config=/etc/a.conf`, except after `>`.
-fn paths_in(text: &str) -> impl Iterator<Item = &str> + Clone {
-    let words = text.split('>').take(1).flat_map(|it| it.split([' ', '=', ',', ';', '"', '\'']));
+pub(crate) fn paths_in(text: &str) -> impl Iterator<Item = &str> + Clone {
+    let words =
+        text.split('>').take(1).flat_map(|it| it.split([' ', '\t', '=', ',', ';', '"', '\'']));
     words.filter(|it| it.starts_with('/') && !it.contains(['$', '*', '%', ':', '{', '(', ')']))
 }
 
-fn has_input_ending(path: &str) -> bool {
+pub(crate) fn has_input_ending(path: &str) -> bool {
     path.rsplit_once('.').is_some_and(|(_, end)| INPUT_ENDINGS.split(' ').any(|it| it == end))
 }
 
@@ -98,6 +101,7 @@ fn write_denial(unit: &Definition, path: &str, around: Surroundings<'_>) -> Opti
 pub(crate) fn needs(
     name: &str,
     unit: &Definition,
+    extras: Option<&Extras>,
     around: Surroundings<'_>,
     results: &Results,
 ) -> Vec<Note> {
@@ -111,10 +115,17 @@ pub(crate) fn needs(
     }
     let mut found = Vec::from_iter(unit.user.as_deref().map(files::user));
     found.extend(unit.groups.iter().map(|it| files::group(it)));
-    if unit.has_own_mounts {
+    if unit.has_own_mounts && extras.is_none_or(|it| it.has_own_root) {
         found.push(Unchecked.note(format!("the files of {name}, which has its own mounts")));
         return found;
     }
+    let sources = extras.iter().flat_map(|it| &it.bind_sources);
+    let sources = sources.filter(|it| !is_below(it, &VOLATILE) && !is_below(it, &unit.created));
+    found.extend(sources.map(|it| around.file(it)));
+    let targets = extras.iter().flat_map(|it| &it.bind_targets);
+    let own = targets.map(|it| (files::resolved(it), format!("{it} of {name}")));
+    let mounts = &Vec::from_iter(around.mounts.iter().cloned().chain(own));
+    let around = Surroundings { mounts, ..around };
     for program in &unit.programs {
         found.push(match around.program(program) {
             note if note.verdict != Passed || !program.starts_with('/') => note,

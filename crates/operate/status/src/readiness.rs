@@ -3,7 +3,10 @@
 //! Only commands and the page use the answers. No daemon does.
 
 mod answer;
+mod files;
+mod listing;
 mod report;
+mod usage;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{Hash, Hasher};
@@ -16,13 +19,15 @@ use xml::Element;
 
 use crate::model::time::Time;
 pub use answer::{NodeReadiness, ReadyState};
+pub use listing::{Listing, shortened};
 pub use report::{CheckResult, Device, Fencing, Host, Note, Report, Survey, Unit, UnitLimits};
+pub use usage::{Access, Account, Port, Usage, UsedPath};
 
 /// An older report no longer shows that a node is ready.
 const AGE_MAX_S: u64 = 900;
 /// The same for the answer of a fence device, which a node asks once an hour.
 const DEVICE_AGE_MAX_S: u64 = 7200;
-const TOO_OLD: &str = "the node's checks do not finish, or its clock is wrong";
+pub(crate) const TOO_OLD: &str = "the node's checks do not finish, or its clock is wrong";
 
 /// The reports by node. Empty for a CIB from a file.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -64,6 +69,7 @@ impl Readiness {
     pub fn hash_findings(&self, hasher: &mut impl Hasher) {
         for (node, Report { found, .. }) in &self.hosts {
             (node, &found.resources, &found.banned, &found.files, &found.key).hash(hasher);
+            (&found.listings, &found.unit_files).hash(hasher);
         }
         self.fencing.iter().for_each(|(node, it)| (node, &it.found).hash(hasher));
     }
@@ -91,6 +97,14 @@ impl Readiness {
             }
         }
         node_names(checked).difference(&node_names(other)).for_each(|it| self.remove_node(it));
+        self
+    }
+
+    /// For a failover test, which must try the nodes that have failed the last one.
+    #[must_use]
+    pub fn without_failed_tests(mut self) -> Readiness {
+        let all = self.hosts.values_mut().flat_map(|it| it.found.resources.values_mut());
+        all.for_each(|notes| notes.retain(|it| !it.is_of_failed_test()));
         self
     }
 
@@ -197,29 +211,6 @@ impl<'a> Judge<'a> {
         }
     }
 
-    /// The correct version of a file is that of the active node, or else the most frequent one.
-    fn differences(self, id: &'a str, own: &Host) -> Vec<Note> {
-        let compare = |(path, digest): (&String, &String)| {
-            let same_key = self.checkers(id).filter(|(_, it, _)| it.key == own.key);
-            let all: Vec<_> = same_key
-                .filter_map(|(node, it, _)| Some((node, it.files.get(id)?.get(path)?)))
-                .collect();
-            let rank = |it: &&(&str, &String)| {
-                (self.role(id, it.0), all.iter().filter(|other| other.1 == it.1).count())
-            };
-            let (node, correct) = all.iter().rev().max_by_key(rank)?;
-            if self.role(id, node).is_none() && !self.placement.of(id).is_empty() {
-                return Some(
-                    CheckResult::Unchecked
-                        .note(format!("{path}, which the active node has not read")),
-                );
-            }
-            (*correct != digest)
-                .then(|| CheckResult::Fails.note(format!("{path} differs from that on {node}")))
-        };
-        own.files.get(id).into_iter().flatten().filter_map(compare).collect()
-    }
-
     /// Whether `node` could run the primitive `id`.
     pub fn answer(self, id: &'a str, node: &str) -> NodeReadiness {
         let report = self.all.hosts.get(node);
@@ -237,7 +228,10 @@ impl<'a> Judge<'a> {
             return unknown("the node has not checked it");
         };
         let mut notes: Vec<Note> = notes.iter().filter_map(|it| self.confirm(id, it)).collect();
-        notes.extend(self.differences(id, found));
+        let differences = self.differences(id, node).into_iter();
+        notes.extend(
+            differences.map(|it| if it.verdict == CheckResult::Risk { it.doubt() } else { it }),
+        );
         match (joined(&notes, CheckResult::Fails), joined(&notes, CheckResult::Unchecked)) {
             (Some(why), _) => answer(ReadyState::NotReady, Some(&why)),
             _ if at.abs_diff(self.now) > AGE_MAX_S || self.all.late.iter().any(|it| it == node) => {
@@ -256,7 +250,8 @@ impl<'a> Judge<'a> {
                 let answer = self.answer(id, node);
                 if let (ReadyState::NotReady, Some(why)) = (answer.state, answer.reason) {
                     let mut confirmed = notes.iter().filter_map(|it| self.confirm(id, it));
-                    let fails_to_start = confirmed.any(|it| it.verdict == CheckResult::Fails);
+                    let fails_to_start = confirmed
+                        .any(|it| it.verdict == CheckResult::Fails && !it.is_of_failed_test());
                     found.push(Unready {
                         resource: id.clone(),
                         node: node.into(),

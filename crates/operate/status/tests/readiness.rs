@@ -227,3 +227,48 @@ fn a_release_that_ignores_an_exclusion_is_not_called_different() {
 fn answer(view: &View, node: &str) -> NodeReadiness {
     view.readiness.judge(&view.sched.placement(), NOW).answer("web", node)
 }
+
+#[test]
+fn a_difference_names_its_file_and_another_mode_refuses_nothing() {
+    let mut all = reports("121");
+    for (node, digest, mode) in [("a", 1, "644"), ("b", 2, "644"), ("c", 1, "600")] {
+        let mut listing = Listing::default();
+        listing.add(String::new(), 0, "root:root 755".into());
+        listing.add("site".into(), digest, format!("root:root {mode}"));
+        let listings = [("web".into(), [("/etc/x".into(), listing)].into())];
+        all.hosts.get_mut(node).unwrap().found.listings = listings.into();
+    }
+    let view = view(all, USUAL);
+    assert_eq!(
+        answer(&view, "b").reason.unwrap(),
+        "/etc/x differs from that on a: /etc/x/site differs"
+    );
+    let of_c = answer(&view, "c");
+    assert_eq!(of_c.state, ReadyState::Unknown);
+    assert!(
+        of_c.reason.unwrap().ends_with("site has root:root 600 instead of root:root 644 as on a")
+    );
+    assert!(listed(&view).contains(&(Kind::ResourceUnsafe, Level::Watch)));
+}
+
+#[test]
+fn a_drop_in_on_one_node_is_named() {
+    let mut all = reports("ppp");
+    for (node, it) in &mut all.hosts {
+        let file = (node == "c").then(|| ("/etc/x.conf".into(), "1".into()));
+        it.found.unit_files.insert("web".into(), BTreeMap::from_iter(file));
+    }
+    let view = view(all, USUAL);
+    assert_eq!(answer(&view, "b").state, ReadyState::Ready);
+    assert!(answer(&view, "c").reason.unwrap().ends_with("not as on a: /etc/x.conf is extra"));
+    assert_eq!(listed(&view), [(Kind::ResourceUnsafe, Level::Watch)]);
+}
+
+#[test]
+fn a_failed_test_is_not_ready_except_for_the_next_test() {
+    let mut all = reports("ppp");
+    let notes = vec![Note::of_failed_test("web")];
+    all.hosts.get_mut("b").unwrap().found.resources.insert("web".into(), notes);
+    assert_eq!(answer(&view(all.clone(), USUAL), "b").state, ReadyState::NotReady);
+    assert_eq!(all.without_failed_tests(), reports("ppp"));
+}

@@ -44,7 +44,8 @@ pub(super) fn remove_pairs(owner: &mut Element, is_selected: impl Fn(&Element, &
 }
 
 fn remove_last_test(resource: &mut Element) {
-    remove_pairs(resource, |_, pair| pair.get("name") == Some(status::last_test::ATTRIBUTE));
+    use status::last_test::{ATTRIBUTE, NODES_ATTRIBUTE};
+    remove_pairs(resource, |_, pair| matches!(pair.get("name"), Some(ATTRIBUTE | NODES_ATTRIBUTE)));
 }
 
 /// The configuration without the parts that a file neither contains nor changes.

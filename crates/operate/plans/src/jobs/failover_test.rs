@@ -14,7 +14,7 @@ use forecast::Forecast;
 use serde::{Deserialize, Serialize};
 use status::jobs::Job;
 use status::jobs::turn::{self, Holder, Progress, Turn};
-use status::last_test::{self, LastTest, TestResult};
+use status::last_test::{self, LastTest, TestResult, TestedNodes};
 use status::model::{self, Resource, ResourceState, Time};
 use xml::Element;
 
@@ -71,6 +71,12 @@ pub struct FailoverTest {
     /// The node that the test's constraint names.
     preferred: Option<String>,
     pub failures: Vec<Finding>,
+    /// The nodes to which the test has moved the service with success.
+    #[serde(default)]
+    passed: Vec<String>,
+    /// When the service had started on the node that the test fences.
+    #[serde(default)]
+    started: Option<Time>,
     /// Stays `None` if the test is interrupted.
     pub result: Option<TestResult>,
 }
@@ -124,6 +130,8 @@ impl FailoverTest {
             involved: Vec::new(),
             preferred: None,
             failures: Vec::new(),
+            passed: Vec::new(),
+            started: None,
             result: None,
         };
         leaves(snapshot, &route.resource).into_iter().for_each(|it| test.involve(snapshot, it));
@@ -156,12 +164,33 @@ impl FailoverTest {
         }
     }
 
+    /// The command has found no fault with the last move.
+    fn accepted(&self) -> FailoverTest {
+        let mut next = self.clone();
+        next.passed.extend(self.preferred.clone().filter(|_| self.stage == Stage::Resting));
+        next
+    }
+
+    /// When the last member of the service started on `node`.
+    fn started_on(&self, snapshot: &ClusterSnapshot, node: &str) -> Option<Time> {
+        let all = leaves(snapshot, &self.resource).into_iter().flat_map(|it| &it.instances);
+        all.filter(|it| it.node == node).filter_map(|it| it.since).max()
+    }
+
+    /// A node can boot before its loss is detected, and then gets the service back.
+    fn has_recovered(&self, snapshot: &ClusterSnapshot, fenced: &str) -> bool {
+        let has_restarted =
+            self.started.is_some() && self.started_on(snapshot, fenced) != self.started;
+        active_node(snapshot, &self.resource).is_some_and(|it| it != fenced || has_restarted)
+            && !self.is_down(snapshot)
+    }
+
     /// For the command, while the test rests.
     pub fn move_to(&self, snapshot: &ClusterSnapshot, node: &str) -> Step {
         if !can_take(snapshot, &self.resource, node) {
             return self.fail(snapshot, Finding::new(node, "It can no longer take the service."));
         }
-        let (mut next, mut moved) = (self.clone(), snapshot.cib.clone());
+        let (mut next, mut moved) = (self.accepted(), snapshot.cib.clone());
         self.prefer(snapshot, &mut moved, Some(node));
         let Forecast { changes, given_up, .. } = staying::reaction(&moved, snapshot.now);
         let others = changes.iter().filter_map(|it| snapshot.model.resource(&it.resource));
@@ -177,7 +206,8 @@ impl FailoverTest {
     /// For the command, which then fences the active node.
     pub fn before_fencing(&self, snapshot: &ClusterSnapshot, node: &str) -> Step {
         // The preference stays, or the service could leave before the fencing.
-        self.clone().enter(snapshot, Stage::Fencing(node.into()), Some(node))
+        let next = FailoverTest { started: self.started_on(snapshot, node), ..self.accepted() };
+        next.enter(snapshot, Stage::Fencing(node.into()), Some(node))
     }
 
     pub fn fail(&self, snapshot: &ClusterSnapshot, failure: Finding) -> Step {
@@ -188,7 +218,9 @@ impl FailoverTest {
 
     /// Returns the service. Without a result, this cancels the test.
     pub fn finish(&self, snapshot: &ClusterSnapshot, result: Option<TestResult>) -> Step {
-        let next = FailoverTest { result: self.result.or(result), ..self.clone() };
+        let has_passed = result.is_some_and(|it| it != TestResult::Failed);
+        let next = if has_passed { self.accepted() } else { self.clone() };
+        let next = FailoverTest { result: self.result.or(result), ..next };
         next.enter(snapshot, Stage::Returning { has_cleared: false }, self.way_back(snapshot))
     }
 
@@ -219,9 +251,7 @@ impl FailoverTest {
             (Stage::Moving(node), _) if !turns::is_online(snapshot, node) => {
                 self.fail(snapshot, Finding::new(node, "It has left the cluster."))
             }
-            (Stage::Fencing(node), _)
-                if active.is_some_and(|it| it != node) && !self.is_down(snapshot) =>
-            {
+            (Stage::Fencing(node), _) if self.has_recovered(snapshot, node) => {
                 self.clone().enter(snapshot, Stage::Rejoining(node.clone()), None)
             }
             (Stage::Fencing(node), _) if is_late || is_lost && active.is_none() => self
@@ -292,6 +322,12 @@ impl FailoverTest {
         if let Some((resource, result)) =
             tops.find(|it| it.id() == Some(&self.resource)).zip(self.result)
         {
+            let mut nodes = TestedNodes::of(resource);
+            nodes.0.extend(self.passed.iter().map(|it| (it.clone(), TestResult::Passed)));
+            nodes.0.extend(self.failures.iter().map(|it| (it.node.clone(), TestResult::Failed)));
+            nodes.0.retain(|node, _| snapshot.model.node(node).is_some());
+            let value = nodes.value(self.began);
+            pairs::put(resource, pairs::META, last_test::NODES_ATTRIBUTE, Some(&value));
             let value = LastTest { at: self.began, result }.value();
             pairs::put(resource, pairs::META, last_test::ATTRIBUTE, Some(&value));
         }

@@ -5,6 +5,10 @@ use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
 use serde::{Deserialize, Serialize};
 
+use super::{Listing, Usage};
+
+const FAILED_TEST: &str = "the failover test has failed there";
+
 /// The result of one check. The worst sorts first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -29,13 +33,26 @@ pub struct Note {
 }
 
 impl Note {
+    pub fn of_failed_test(service: &str) -> Note {
+        let advice = format!("repair that, then run `quorate service test {service}`");
+        CheckResult::Fails.note(format!("{FAILED_TEST}; {advice}"))
+    }
+
+    pub(super) fn is_of_failed_test(&self) -> bool {
+        self.text.starts_with(FAILED_TEST)
+    }
+
+    /// Makes the answer unknown, for something that may keep the resource from working.
+    #[must_use]
+    pub fn doubt(&self) -> Note {
+        CheckResult::Unchecked.note(format!("whether this matters: {}", self.text))
+    }
+
     /// What remains of it if no other node confirms a guess.
     #[must_use]
     pub fn unconfirmed(self) -> Note {
         match (self.is_guess, self.verdict) {
-            (true, CheckResult::Fails) => {
-                CheckResult::Unchecked.note(format!("whether this matters: {}", self.text))
-            }
+            (true, CheckResult::Fails) => self.doubt(),
             _ => self,
         }
     }
@@ -68,7 +85,19 @@ pub struct Host {
     pub banned: BTreeSet<String>,
     /// By resource and path, the digests of the files that must be equal.
     pub files: BTreeMap<String, BTreeMap<String, String>>,
-    /// Identifies the key of those digests.
+    /// With the same keys as `files`.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub listings: BTreeMap<String, BTreeMap<String, Listing>>,
+    /// By resource and path, the digests of its unit's files in `/etc`, unless `files` has them.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub unit_files: BTreeMap<String, BTreeMap<String, String>>,
+    /// By resource, for the units that run on the node.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub usage: BTreeMap<String, Usage>,
+    /// The alerts whose program the node cannot run.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub alerts: Vec<Note>,
+    /// Identifies the key of the digests.
     pub key: String,
     /// What would keep the node from joining after a reboot.
     pub rejoin: Vec<Note>,
@@ -80,6 +109,9 @@ pub struct Host {
 }
 
 impl Host {
+    /// In the keys of `files`, it separates a path from its exclusions.
+    pub const WITHOUT: &str = " without ";
+
     /// Release 0.4.0 reports an exclusion as an invalid path, and its digests include those files.
     pub(super) fn drop_digests_of_own_files(&mut self) {
         let is_exclusion = |it: &Note| it.verdict == CheckResult::Risk && it.text.starts_with("`!");

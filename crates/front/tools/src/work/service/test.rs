@@ -51,7 +51,7 @@ pub(super) fn run(location: &CibLocation, parsed: &Parsed, name: &str) -> Result
     result?;
     match (report.failures.first(), report.result) {
         (Some(it), _) => Err(failed(format!(
-            "{name} fails the test on {0}. Repair that, run `crm resource cleanup {name} {0}`, and repeat the test",
+            "{name} fails the test on {}, which is not ready until a test passes there. Repair that, run `quorate service retry {name}`, and repeat the test",
             it.node
         ))),
         (None, None) if report.ended.is_some() => {
@@ -98,7 +98,7 @@ impl Run<'_> {
 
     /// Fills in and shows the planned steps, or the failures that need no move.
     fn plan(&mut self) -> Result<Route, Fail> {
-        let readiness = self.host.readiness(true);
+        let readiness = self.host.readiness(true).without_failed_tests();
         self.watch.update()?;
         let route = Route::of(&self.watch.snapshot, &self.report.service)?;
         if let Some(it) = route.left_out.first().filter(|_| !self.parsed.has("force")) {
@@ -240,10 +240,15 @@ impl Run<'_> {
                 self.step(action, &active)?;
             }
         }
-        let result =
-            if route.left_out.is_empty() { TestResult::Passed } else { TestResult::Incomplete };
+        let result = if self.report.left_out.is_empty() {
+            TestResult::Passed
+        } else {
+            TestResult::Incomplete
+        };
         self.decide(|test, snapshot| test.finish(snapshot, Some(result)))?;
         self.follow()?;
+        // Each node reports its own result, and the next command must see it.
+        self.host.readiness(true);
         let snapshot = &self.watch.snapshot;
         let recorded = snapshot.model.resource(&route.resource).and_then(|it| it.last_test);
         // Another node may have performed the last steps.
@@ -335,6 +340,12 @@ impl Run<'_> {
                 }
             };
         let (passed, measured_from) = (self.is_resting()?, downtime_s.map(|_| observer));
+        if let Some(node) =
+            active_on.as_ref().filter(|it| passed && action == Action::Fence((*it).clone()))
+        {
+            let why = "The takeover after its fencing: it was back before another node started the service.";
+            self.report.left_out.push(Finding::new(node, why));
+        }
         let step = Step { action, at, passed, active_on, downtime_s, measured_from, not_measured };
         self.console.line(&step.text());
         self.report.steps.push(step);

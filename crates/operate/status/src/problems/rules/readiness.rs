@@ -116,14 +116,32 @@ pub fn of_resource_risk(id: &str, nodes: &[String], note: &Note) -> Problem {
 }
 
 fn resource_notes(view: &View, verdict: CheckResult) -> impl Iterator<Item = Problem> {
+    let placement = std::cell::LazyCell::new(|| view.sched.placement());
     checked_services(view).into_iter().filter_map(move |Service { id, .. }| {
-        let of = |node| Some((node, view.readiness.hosts.get(node)?.found.resources.get(&id)?));
-        let all = online(view)
-            .filter_map(of)
-            .flat_map(|(node, all)| all.iter().map(move |it| (node, it)));
-        let notes = by_value(all.filter(|it| it.1.verdict == verdict));
+        let judge = view.readiness.judge(&placement, view.now);
+        let of = |node| {
+            let own = view.readiness.hosts.get(node)?.found.resources.get(&id)?.iter().cloned();
+            Some(own.chain(judge.differences(&id, node)).map(move |it| (node, it)))
+        };
+        let notes =
+            by_value(online(view).filter_map(of).flatten().filter(|it| it.1.verdict == verdict));
         merged(notes.iter().map(|(note, nodes)| of_resource_risk(&id, nodes, note)))
     })
+}
+
+fn unsent_alerts(view: &View) -> Option<Problem> {
+    let of =
+        |node| Some(view.readiness.hosts.get(node)?.found.alerts.iter().map(move |it| (node, it)));
+    // A role may hide the alerts, and one may have been deleted since the round.
+    let alerts = view.cib.at(&["configuration", "alerts"])?;
+    let is_known =
+        |note: &Note| note.text.split(' ').any(|id| alerts.child_with_id("alert", id).is_some());
+    let notes = by_value(online(view).filter_map(of).flatten().filter(|it| is_known(it.1)));
+    merged(notes.into_iter().map(|(note, nodes)| {
+        let text = format!("On {}, {}.", names(&nodes), note.text);
+        let problem = row(Level::Watch, Kind::NotPrepared, Subject::Cluster, text);
+        warning(problem.help("Correct this, then check again.").command(CHECK_AGAIN, None))
+    }))
 }
 
 /// The notes with this verdict on the node's next boot.
@@ -169,7 +187,7 @@ pub fn of_late_nodes(Readiness { late, .. }: &Readiness) -> Option<Problem> {
 
 pub(super) fn hints(Setup { view, .. }: &Setup<'_>, _: Checker) -> Vec<Problem> {
     let nodes = online(view).filter_map(|node| of_rejoin(&view.readiness, node, CheckResult::Hint));
-    nodes.chain(resource_notes(view, CheckResult::Hint)).collect()
+    nodes.chain(resource_notes(view, CheckResult::Hint)).chain(unsent_alerts(view)).collect()
 }
 
 pub(super) fn devices(Setup { view, .. }: &Setup<'_>, _: Checker) -> Vec<Problem> {
