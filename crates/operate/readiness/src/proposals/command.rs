@@ -101,7 +101,7 @@ fn candidates(unit: &Unit) -> Vec<String> {
     };
     let mut all = Vec::from_iter(known.chain(own.cloned()).map(line));
     // All who may read the configuration would see a secret.
-    all.retain(|it| !it.contains(char::is_control) && base::secrets::redact_output(it, &[]) == *it);
+    all.retain(|it| !it.contains(char::is_control) && base::secrets::mask_labelled(it).is_none());
     all
 }
 
