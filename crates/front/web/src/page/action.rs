@@ -17,6 +17,11 @@ impl Fields {
         Some(value.as_str()).filter(|value| !value.is_empty())
     }
 
+    /// The values of a field that may be repeated.
+    pub fn all<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a str> {
+        self.0.iter().filter(move |(key, _)| key == name).map(|(_, value)| value.as_str())
+    }
+
     pub fn require(&self, name: &str) -> Result<&str> {
         self.get(name).ok_or_else(|| Error::invalid(name, format!("The request lacks `{name}`.")))
     }

@@ -1,6 +1,9 @@
 //! Identifies a view. The page and its event stream parse the same parameters.
 
+use std::collections::BTreeSet;
+
 use super::action::Fields;
+use super::board::PARTS;
 use super::find::Search;
 use super::timeline::Selection;
 use crate::error::{Error, Result};
@@ -16,8 +19,8 @@ pub const FRAME_STREAM: &str = "/live?view=frame";
 
 #[derive(Clone, Debug, PartialEq)]
 pub enum Address {
-    /// The overview.
-    Now,
+    /// The overview, with the groups whose parts it shows.
+    Now(BTreeSet<String>),
     Resource(String),
     Node(String),
     Find(Search),
@@ -40,7 +43,7 @@ impl Address {
         let optional = |name| fields.get(name).map(str::to_owned);
         let required = |name| fields.require(name).map(str::to_owned);
         Ok(match path {
-            "/" => Address::Now,
+            "/" => Address::Now(fields.all(PARTS).map(str::to_owned).collect()),
             "/resource" => Address::Resource(required("id")?),
             "/node" => Address::Node(required("name")?),
             "/find" => Address::Find(Search {

@@ -1,112 +1,27 @@
 //! The board: a table with a row for each resource and a column for each node. On a narrow screen,
 //! the stylesheet displays it as a list.
+//!
+//! A group has one row. Its parts follow if the address of the page names the group, or if they have
+//! failed. So they need no script, and an update of the board cannot hide them again.
 
-use std::collections::{BTreeMap, HashMap};
+mod mark;
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use maud::{Markup, html};
+
+pub use mark::Mark;
 
 use super::url;
 use super::widgets::{Context, Icon, count, last_test, node_link, some_of};
 use crate::model::{
-    Instance, Node, NodeState, ReadyState, Resource, ResourceKind, ResourceRole, ResourceState,
+    Node, NodeState, ReadyState, Resource, ResourceKind, ResourceRole, ResourceState,
 };
 
 /// With more rows than this, healthy resources are counted instead of listed.
 const ROWS_MAX: usize = 50;
-/// Replaces "runs" while a health check passes.
-const ANSWERS: &str = "answers";
-
-/// The state of a resource on one node.
-#[derive(Clone, Copy, PartialEq)]
-pub struct Mark {
-    icon: Icon,
-    word: &'static str,
-}
-
-impl Mark {
-    pub fn of(context: Context<'_>, resource: &Resource, node: &str) -> Option<Mark> {
-        // While the cluster is down on this node, the model has only the last known state.
-        let is_past = context.is_down();
-        let next = resource.next.iter().find(|next| next.node == node).filter(|_| !is_past);
-        let instance = resource.instances.iter().find(|instance| instance.node == node);
-        let is = |state| resource.readiness.iter().any(|it| it.node == node && it.state == state);
-        let may_run = resource.may_run.iter().any(|it| it == node);
-        let (icon, word) = match (instance, next.map(|next| next.role)) {
-            (Some(it), Some(ResourceRole::Promoted)) if it.role != ResourceRole::Promoted => {
-                (Icon::Next, "promoted next")
-            }
-            (Some(it), next) if !is_past && lacks_member(context, resource, it) => match next {
-                Some(_) => (Icon::Next, "starting"),
-                None => (Icon::Off, "runs in part"),
-            },
-            (Some(instance), _) => instance_mark(resource, instance, is_past),
-            (None, Some(ResourceRole::Promoted)) => (Icon::Next, "promoted next"),
-            (None, Some(_)) => (Icon::Next, "starts next"),
-            _ if resource.failures.iter().any(|it| it.node == node) => (Icon::Failed, "failed"),
-            _ if is_past => return None,
-            _ if is(ReadyState::NotReady) => (Icon::Warn, "not ready"),
-            // The row of its group says whether the node is ready.
-            _ if may_run && is(ReadyState::Ready) && resource.group.is_none() => {
-                (Icon::Fine, "ready")
-            }
-            _ if may_run => (Icon::May, "may run here"),
-            _ => return None,
-        };
-        Some(Mark { icon, word })
-    }
-
-    /// Whether it says only if the node could take the resource over.
-    fn is_standby(self) -> bool {
-        matches!(self.icon, Icon::May | Icon::Fine | Icon::Warn)
-    }
-
-    /// With `node`, the mark includes the node's name, for narrow boards without column headings.
-    pub fn render(self, node: Option<&str>) -> Markup {
-        // `unseen` text is only for screen readers. The stylesheet hides `word` where space is
-        // short.
-        let class = match self.icon {
-            Icon::May => Some("unseen"),
-            Icon::Failed | Icon::Warn => None,
-            _ if self.word == ANSWERS => Some("word checked"),
-            _ => Some("word"),
-        };
-        html! {
-            span class={ "mark m-" (self.icon.name()) } {
-                (self.icon)
-                @if let Some(node) = node.filter(|_| self.icon != Icon::May) { span.at { (node) " " } }
-                span class=[class] { (self.word) }
-            }
-        }
-    }
-}
-
-/// The instance of a group has the state of only those members that are active on its node.
-fn lacks_member(context: Context<'_>, resource: &Resource, instance: &Instance) -> bool {
-    let mut members = resource.members.iter().filter_map(|id| context.model.resource(id));
-    instance.state == ResourceState::Running
-        && members.any(|member| member.instances.iter().all(|it| it.node != instance.node))
-}
-
-fn nodes_not_ready(resource: &Resource) -> impl Iterator<Item = &String> {
-    resource.readiness.iter().filter(|it| it.state == ReadyState::NotReady).map(|it| &it.node)
-}
-
-/// The icon and text for an active instance.
-fn instance_mark(resource: &Resource, instance: &Instance, is_past: bool) -> (Icon, &'static str) {
-    let tense = |present, past| if is_past { past } else { present };
-    match (instance.state, instance.role) {
-        (ResourceState::Unknown, ResourceRole::Promoted) => (Icon::Unknown, "was promoted"),
-        (ResourceState::Unknown, _) => (Icon::Unknown, "was here"),
-        (ResourceState::Failed | ResourceState::Degraded, _) => (Icon::Failed, "failed"),
-        (ResourceState::Starting, _) => (Icon::Next, tense("starting", "was starting")),
-        (ResourceState::Stopping, _) => (Icon::Off, tense("stopping", "was stopping")),
-        _ if !resource.managed => (Icon::Hold, "unmanaged"),
-        (_, ResourceRole::Promoted) => (Icon::Promoted, tense("promoted", "was promoted")),
-        _ if resource.promotable => (Icon::Unpromoted, tense("unpromoted", "ran")),
-        _ if resource.answers == Some(true) => (Icon::Run, tense(ANSWERS, "ran")),
-        _ => (Icon::Run, tense("runs", "ran")),
-    }
-}
+/// The parameter of the overview that names a group whose parts are shown.
+pub const PARTS: &str = "parts";
 
 /// A node's state in a few words, with an icon unless it is healthy.
 pub fn node_state(context: Context<'_>, node: &Node) -> (Option<Icon>, String) {
@@ -141,6 +56,13 @@ enum Row<'a> {
         resource: &'a Resource,
         is_member: bool,
     },
+    /// A group, with the link that shows or hides its parts.
+    Group {
+        resource: &'a Resource,
+        is_member: bool,
+        is_open: bool,
+        toggle: String,
+    },
     /// Healthy resources, counted by node. The row links to a search for `pattern`.
     Counted {
         label: String,
@@ -151,23 +73,58 @@ enum Row<'a> {
     More(usize),
 }
 
-type ById<'a> = HashMap<&'a str, &'a Resource>;
+/// What decides the rows of the overview.
+struct Listing<'a> {
+    by_id: HashMap<&'a str, &'a Resource>,
+    /// The groups whose parts the user has asked for.
+    open: &'a BTreeSet<String>,
+}
+
+impl Listing<'_> {
+    /// The overview in which this group is open if it is now closed, and the reverse.
+    fn toggle(&self, id: &str) -> String {
+        let this = BTreeSet::from([id.to_owned()]);
+        let open = self.open.symmetric_difference(&this).map(|it| (PARTS, Some(it.as_str())));
+        url::at(&url::with("/", &Vec::from_iter(open)), &anchor(id))
+    }
+}
+
+/// The id of a group's link to its parts.
+fn anchor(id: &str) -> String {
+    format!("parts-of-{id}")
+}
+
+fn has_failed(part: &Resource) -> bool {
+    part.state == ResourceState::Failed || !part.failures.is_empty()
+}
+
+fn nodes_not_ready(resource: &Resource) -> impl Iterator<Item = &String> {
+    resource.readiness.iter().filter(|it| it.state == ReadyState::NotReady).map(|it| &it.node)
+}
 
 /// Adds the rows of a resource. A clone of one primitive needs only one.
-fn add_rows<'a>(resource: &'a Resource, is_member: bool, all: &ById<'a>, rows: &mut Vec<Row<'a>>) {
+fn add_rows<'a>(
+    resource: &'a Resource,
+    is_member: bool,
+    all: &Listing<'a>,
+    rows: &mut Vec<Row<'a>>,
+) {
     let members: Vec<&Resource> =
-        resource.members.iter().filter_map(|id| all.get(id.as_str()).copied()).collect();
+        resource.members.iter().filter_map(|id| all.by_id.get(id.as_str()).copied()).collect();
     let wraps_primitive = resource.kind != ResourceKind::Group
         && matches!(members[..], [only] if only.kind == ResourceKind::Primitive);
     if members.is_empty() || wraps_primitive {
         rows.push(Row::Resource { resource, is_member });
         return;
     }
-    rows.push(match resource.kind {
-        ResourceKind::Group => Row::Resource { resource, is_member },
-        _ => Row::Parent(resource),
+    let is_group = resource.kind == ResourceKind::Group;
+    let is_open = !is_group || all.open.contains(&resource.id);
+    rows.push(match is_group {
+        true => Row::Group { resource, is_member, is_open, toggle: all.toggle(&resource.id) },
+        false => Row::Parent(resource),
     });
-    members.into_iter().for_each(|member| add_rows(member, true, all, rows));
+    let shown = members.into_iter().filter(|it| is_open || has_failed(it));
+    shown.for_each(|member| add_rows(member, true, all, rows));
 }
 
 /// Whether a resource is in its configured state, without failures or nodes that are not ready.
@@ -195,10 +152,10 @@ fn prefix(id: &str) -> &str {
 
 /// The rows of a board that would exceed [`ROWS_MAX`]. Resources with problems are listed; healthy
 /// ones are counted by the [`prefix`] of their id. `tops` are the resources without a parent.
-fn condensed_rows<'a>(tops: &[&'a Resource], all: &ById<'a>) -> Vec<Row<'a>> {
+fn condensed_rows<'a>(tops: &[&'a Resource], all: &Listing<'a>) -> Vec<Row<'a>> {
     let mut rows = Vec::new();
     let (healthy, mut others): (Vec<&Resource>, Vec<_>) =
-        tops.iter().partition(|it| is_healthy(it));
+        tops.iter().partition(|it| is_healthy(it) && !all.open.contains(&it.id));
     others.sort_by_key(|it| it.state != ResourceState::Failed);
     for (index, resource) in others.iter().enumerate() {
         if rows.len() >= ROWS_MAX {
@@ -231,10 +188,10 @@ fn condensed_rows<'a>(tops: &[&'a Resource], all: &ById<'a>) -> Vec<Row<'a>> {
     rows
 }
 
-/// The board of the whole cluster.
-pub fn overview(context: Context<'_>) -> Markup {
+/// The board of the whole cluster, with all parts of the groups in `open`.
+pub fn overview(context: Context<'_>, open: &BTreeSet<String>) -> Markup {
     let resources = &context.model.resources;
-    let all: ById<'_> = resources.iter().map(|it| (it.id.as_str(), it)).collect();
+    let all = Listing { by_id: resources.iter().map(|it| (it.id.as_str(), it)).collect(), open };
     let tops: Vec<&Resource> = resources.iter().filter(|it| it.parent.is_none()).collect();
     let (devices, services): (Vec<&Resource>, Vec<_>) = tops.iter().partition(|it| it.fence_device);
     let mut rows = Vec::new();
@@ -273,7 +230,8 @@ fn table(context: Context<'_>, rows: &[Row<'_>]) -> Markup {
         (Icon::Run, "runs"),
         (Icon::Promoted, "promoted"),
         (Icon::Unpromoted, "unpromoted"),
-        (Icon::Fine, "ready"),
+        (Icon::Fine, ReadyState::Ready.text()),
+        (Icon::Unchecked, mark::UNCHECKED),
         (Icon::Next, "next"),
         (Icon::Unknown, "was here"),
     ];
@@ -314,12 +272,13 @@ fn table(context: Context<'_>, rows: &[Row<'_>]) -> Markup {
 fn row(context: Context<'_>, row: &Row<'_>) -> Markup {
     let nodes = &context.model.nodes;
     let name = |resource: &Resource| {
-        heading(
-            &url::resource(&resource.id),
-            &resource.id,
-            about(resource),
-            resource.last_test.map(|it| last_test(context, it)),
-        )
+        let tested = resource.last_test.map(|it| last_test(context, it));
+        let mut notes = Vec::from_iter(tested);
+        if let Row::Group { is_open, toggle, .. } = row {
+            let check = check_note(context, resource).map(|text| html! { (text) });
+            notes.splice(0..0, [parts_link(resource, *is_open, toggle)].into_iter().chain(check));
+        }
+        heading(&url::resource(&resource.id), &resource.id, about(context, resource), &notes)
     };
     match row {
         Row::Heading(text) => html! {
@@ -335,7 +294,7 @@ fn row(context: Context<'_>, row: &Row<'_>) -> Markup {
         Row::Parent(resource) => html! {
             tr.group role="row" { (name(resource)) td role="cell" colspan=(nodes.len().max(1)) {} }
         },
-        Row::Resource { resource, is_member } => {
+        Row::Resource { resource, is_member } | Row::Group { resource, is_member, .. } => {
             let marks: Vec<_> =
                 nodes.iter().map(|it| Mark::of(context, resource, &it.name)).collect();
             let icons = marks.iter().flatten().filter(|it| !it.is_standby()).map(|it| it.icon);
@@ -372,7 +331,7 @@ fn row(context: Context<'_>, row: &Row<'_>) -> Markup {
             };
             html! {
                 tr.in-brief role="row" {
-                    (heading(&url::find(pattern), label, &about, None))
+                    (heading(&url::find(pattern), label, &about, &[]))
                     @for node in nodes {
                         td role="cell" {
                             @if let Some(count) = counts.get(node.name.as_str()) { span.mark.m-count { (count) } }
@@ -385,11 +344,32 @@ fn row(context: Context<'_>, row: &Row<'_>) -> Markup {
     }
 }
 
-fn heading(href: &str, name: &str, about: &str, tested: Option<Markup>) -> Markup {
+fn heading(href: &str, name: &str, about: &str, notes: &[Markup]) -> Markup {
     html! {
         th role="rowheader" scope="row" {
             a.row href=(href) { (name) } " " span.about.name { (about) }
-            @if let Some(tested) = tested { " " small.tested { (tested) } }
+            @if !notes.is_empty() {
+                " " small.notes { @for (index, note) in notes.iter().enumerate() { @if index > 0 { " · " } (note) } }
+            }
+        }
+    }
+}
+
+/// A check that passes needs no note, because the node's mark then says "answers".
+fn check_note(context: Context<'_>, group: &Resource) -> Option<&'static str> {
+    let mut parts = group.members.iter().filter_map(|id| context.model.resource(id));
+    match group.answers {
+        _ if !parts.any(Resource::is_health_check) => Some("no check"),
+        Some(false) if !group.instances.is_empty() && !context.is_down() => Some("no answer"),
+        _ => None,
+    }
+}
+
+fn parts_link(group: &Resource, is_open: bool, toggle: &str) -> Markup {
+    let verb = if is_open { "hide " } else { "show " };
+    html! {
+        a id=(anchor(&group.id)) href=(toggle) {
+            (verb) (count(group.members.len(), "part")) span.unseen { " of " (group.id) }
         }
     }
 }
@@ -414,9 +394,11 @@ fn inactive(context: Context<'_>, resource: &Resource) -> Markup {
     }
 }
 
-/// A short hint at what a resource is.
-fn about(resource: &Resource) -> &str {
-    let parameter = ["ip", "directory"].into_iter().find_map(|name| resource.parameters.get(name));
+/// A short hint at what a resource is. For a group, that is its address.
+fn about<'a>(context: Context<'a>, resource: &'a Resource) -> &'a str {
+    let own = ["ip", "directory"].into_iter().find_map(|name| resource.parameters.get(name));
+    let mut members = resource.members.iter().filter_map(|id| context.model.resource(id));
+    let parameter = own.or_else(|| members.find_map(|it| it.parameters.get("ip")));
     let agent = resource.agent.as_deref().and_then(|agent| agent.rsplit(':').next());
     let is_short = |text: &&str| text.len() <= 40;
     let specific = resource.description.iter().chain(parameter).map(String::as_str).find(is_short);

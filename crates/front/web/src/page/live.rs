@@ -70,7 +70,7 @@ impl ViewStream {
         // Pause for twice the rendering time, to limit the load. The overview has no pause. Views
         // of events pause for at least 1 s, because they query the other nodes.
         let pause = match self.address {
-            Address::Now => Duration::ZERO,
+            Address::Now(_) => Duration::ZERO,
             Address::Timeline { .. } | Address::Events(_) => {
                 Duration::from_secs(1).max(rendering.took * 2)
             }

@@ -1,5 +1,6 @@
 //! Gathers what a view shows from the services, and renders it.
 
+use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -68,7 +69,7 @@ impl Loader<'_> {
     pub async fn load(&self, address: &Address) -> Result<Loaded> {
         let (state, caller, context) = (self.state, self.caller, self.context());
         let view = match address {
-            Address::Now => return self.now().await,
+            Address::Now(open) => return self.now(open).await,
             Address::Resource(id) => return self.resource(id).await,
             Address::Result(plan) => return self.result(plan).await,
             Address::Node(name) => self.node(name).await?,
@@ -117,7 +118,7 @@ impl Loader<'_> {
         ids
     }
 
-    async fn now(&self) -> Result<Loaded> {
+    async fn now(&self, open: &BTreeSet<String>) -> Result<Loaded> {
         let has_failure = self.visible.model.resources.iter().any(|it| !it.failures.is_empty());
         let (changes, is_provisional) = self.recent_if_ready(has_failure).await;
         let journal = self.state.backend().journal.clone();
@@ -141,7 +142,7 @@ impl Loader<'_> {
             moves: &moves,
             port: self.port,
         };
-        Ok(Loaded { view: now::view(self.context(), &extras), is_provisional })
+        Ok(Loaded { view: now::view(self.context(), open, &extras), is_provisional })
     }
 
     async fn resource(&self, id: &str) -> Result<Loaded> {

@@ -31,7 +31,8 @@ pub struct Extras<'a> {
     pub port: u16,
 }
 
-pub fn view(context: Context<'_>, extras: &Extras<'_>) -> View {
+/// `open` are the groups whose parts the user has asked for.
+pub fn view(context: Context<'_>, open: &BTreeSet<String>, extras: &Extras<'_>) -> View {
     let model = context.model;
     let (top, others) = match model.problems.split_first() {
         Some((worst, others)) => {
@@ -47,7 +48,7 @@ pub fn view(context: Context<'_>, extras: &Extras<'_>) -> View {
                 @if !model.status.silenced_hints.is_empty() { p.soft { "Silenced hints: " (model.status.silenced_hints.len()) "." } }
             }))
             div.now.wide[model.nodes.len() > 4] {
-                section aria-label="Nodes and resources" { (fragments.add("board", board(context))) (fragments.add("jobs", jobs(context))) (fragments.add("moves", moves(context, extras.moves))) }
+                section aria-label="Nodes and resources" { (fragments.add("board", board(context, open))) (fragments.add("jobs", jobs(context))) (fragments.add("moves", moves(context, extras.moves))) }
                 div.aside {
                     section { h2 { "Safety" } (fragments.add("safety", safety(context))) }
                     section { h2 { "Latest events" } (fragments.add("latest", latest(context, extras.events))) }
@@ -78,7 +79,7 @@ fn healthy_headline(context: Context<'_>, extras: &Extras<'_>) -> Markup {
     }
 }
 
-fn board(context: Context<'_>) -> Markup {
+fn board(context: Context<'_>, open: &BTreeSet<String>) -> Markup {
     let model = context.model;
     let has_service = model.resources.iter().any(|resource| !resource.fence_device);
     html! {
@@ -95,7 +96,10 @@ fn board(context: Context<'_>) -> Markup {
             } @else if !model.status.live {
                 p.old { "This is the view of a partition without quorum. The resources may run on the other nodes." }
             }
-            (board::overview(context))
+            @if has_service && context.refusal(Role::Administer).is_none() {
+                div.buttons { (context.edit_button(&Form::Service.url(&[]), "Add a service")) }
+            }
+            (board::overview(context, open))
             @if !has_service && model.status.live {
                 div.empty {
                     h2 { "No service yet" }
@@ -105,8 +109,6 @@ fn board(context: Context<'_>) -> Markup {
                         (context.edit_button(&Form::Agents.url(&[]), "Add a resource"))
                     }
                 }
-            } @else if context.refusal(Role::Administer).is_none() {
-                div.buttons { (context.edit_button(&Form::Service.url(&[]), "Add a service")) }
             }
         }
     }

@@ -186,7 +186,7 @@ async fn only_callers_who_see_the_same_share_a_rendering() {
     let views = Views::new(site.state.clone());
     let view = async |name: &str| {
         let caller = user(name, Role::Read);
-        views.get(&caller, &Address::Now, 7630, Duration::MAX).await.result.unwrap()
+        views.get(&caller, &Address::Now([].into()), 7630, Duration::MAX).await.result.unwrap()
     };
     assert!(Arc::ptr_eq(&view("ann").await, &view("bob").await));
 

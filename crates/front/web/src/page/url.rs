@@ -21,6 +21,11 @@ pub fn with(path: &str, parameters: &[(&str, Option<&str>)]) -> String {
     if pairs.is_empty() { path.to_owned() } else { format!("{path}?{}", pairs.join("&")) }
 }
 
+/// The address of the element `id` on a page.
+pub fn at(page: &str, id: &str) -> String {
+    format!("{page}#{}", encode(id))
+}
+
 pub fn of(path: &str, name: &str, value: &str) -> String {
     with(path, &[(name, Some(value))])
 }

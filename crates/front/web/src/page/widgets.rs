@@ -124,6 +124,8 @@ pub enum Icon {
     Unpromoted,
     /// The resource may run on this node.
     May,
+    /// The node's checks cannot say whether it is ready.
+    Unchecked,
     Off,
     /// A start, promotion, join or leave is planned or in progress.
     Next,
@@ -142,6 +144,7 @@ impl Icon {
             Icon::Promoted => "promoted",
             Icon::Unpromoted => "unpromoted",
             Icon::May => "may",
+            Icon::Unchecked => "unchecked",
             Icon::Off => "off",
             Icon::Next => "next",
             Icon::Failed => "failed",

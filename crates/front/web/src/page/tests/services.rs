@@ -52,6 +52,58 @@ async fn the_row_of_a_group_has_its_state_and_the_readiness_of_each_node() {
     );
 }
 
+/// The names in the board's rows, without the fence device.
+fn rows(html: &str) -> Vec<&str> {
+    let links = between(html, "id=\"board\"", "</table>").split("<a class=\"row\"").skip(1);
+    links.map(|it| between(it, ">", "<")).filter(|it| *it != "power").collect()
+}
+
+#[tokio::test]
+async fn a_service_has_one_row_until_its_parts_are_asked_for_or_fail() {
+    let mut cluster = site(2);
+    cluster.resources += "<group id='mail'>";
+    cluster.add("smtp", &parameter("smtp", "ip", "192.0.2.9"));
+    cluster.resources += "</group>";
+    cluster.run("smtp", 0);
+    let page = Site::new(cluster.readings());
+    let html = page.get("/").await;
+    assert_eq!(rows(&html), ["site", "mail"]);
+    assert_shows(row(&html, "site"), &["show 2 parts", "no check", "n2 runs"]);
+    assert!(row(&html, "mail").contains("192.0.2.9"));
+    assert!(html.find("Add a service…").unwrap() < html.find("<table").unwrap());
+    assert!(row(&html, "site").contains("href=\"/?parts=site#parts-of-site\""));
+
+    let html = page.get("/?parts=site").await;
+    assert_eq!(rows(&html), ["site", "files", "server", "mail"]);
+    assert!(row(&html, "site").contains("href=\"/#parts-of-site\">hide 2 parts"));
+    assert!(row(&html, "mail").contains("href=\"/?parts=mail&amp;parts=site#parts-of-mail\""));
+    assert_eq!(rows(&page.get("/?parts=mail&parts=site").await).len(), 5);
+    assert!(!page.get(&url::of("/", "parts", AWKWARD)).await.contains("<i>"));
+
+    // The page's own stream keeps the parts.
+    let stream = between(&html, "data-live=\"", "\"").replace("&amp;", "&");
+    let mut body = page.send(Request::get(stream).body(Body::empty()).unwrap()).await.into_body();
+    let mut update = String::new();
+    while !update.contains("id=\"summary\"") {
+        update += str::from_utf8(body.frame().await.unwrap().unwrap().data_ref().unwrap()).unwrap();
+    }
+    assert_eq!(rows(&update), ["site", "files", "server", "mail"]);
+
+    cluster.fail("server", 0, "No disk");
+    assert_eq!(rows(&Site::new(cluster.readings()).get("/").await), ["site", "server", "mail"]);
+}
+
+#[tokio::test]
+async fn unknown_readiness_differs_from_may_run_in_shape_and_word() {
+    let html = Site::new(site(2).readings()).get("/").await;
+    assert!(row(&html, "site").contains("#i-may") && !row(&html, "site").contains("unknown"));
+    let hosts = [("n2".into(), Report::default())].into();
+    let readiness = Arc::new(Readiness { hosts, ..Readiness::default() });
+    let html = Site::new(Readings { readiness, ..site(2).readings() }).get("/").await;
+    assert_shows(row(&html, "site"), &["n1 readiness unknown"]);
+    assert!(row(&html, "site").contains("#i-unchecked") && !row(&html, "site").contains("#i-may"));
+}
+
 fn disabled() -> Cluster {
     let meta = parameter("site", "target-role", "Stopped").replace("instance_", "meta_");
     Cluster { resources: site(0).resources.replace("</group>", &(meta + "</group>")), ..site(0) }
@@ -200,6 +252,10 @@ async fn a_service_answers_only_by_its_check_and_shows_its_last_test() {
     let site = Site::new(cluster.readings());
     assert_shows(row(&site.get("/").await, "site"), &["tested 3 days ago", "n2 answers"]);
     assert_shows(&site.get("/resource?id=site").await, &["site answers on n2.", "tested 3 days"]);
+    assert!(!row(&site.get("/").await, "site").contains("no check"));
+    let mut silent = cluster.clone();
+    silent.history.pop();
+    assert_shows(row(&Site::new(silent.readings()).get("/").await, "site"), &["no answer"]);
     site.state.publish(Snapshot::new(Readings { source: Source::LastKnown, ..cluster.readings() }));
     assert_shows(row(&site.get("/").await, "site"), &["n2 ran"]);
 }
