@@ -17,7 +17,23 @@ pub(crate) fn command(op: &Op, cib: &xml::Element, secrets: &Secrets) -> String 
         words.extend(fixed.split_whitespace().map(str::to_owned));
         words.extend(values.iter().flatten().map(|value| base::text::shell_word(value)));
     };
+    let is_service = |name: &str| group_of(cib, name).is_some();
     match op {
+        Op::Start { resource } if is_service(resource) => {
+            add("quorate service start", &[Some(resource)])
+        }
+        Op::Stop { resource } if is_service(resource) => {
+            add("quorate service stop", &[Some(resource)])
+        }
+        Op::Restart { resource } if is_service(resource) => {
+            add("quorate service restart", &[Some(resource)])
+        }
+        Op::Relocate { resource, to } if is_service(resource) => {
+            add("quorate service move", &[Some(resource), to.as_ref()]);
+        }
+        Op::Cleanup { resource: Some(resource), node: None } if is_service(resource) => {
+            add("quorate service retry", &[Some(resource)]);
+        }
         Op::Start { resource } => add("crm resource start", &[Some(resource)]),
         Op::Stop { resource } => add("crm resource stop", &[Some(resource)]),
         Op::Restart { resource } => add("crm_resource --restart -r", &[Some(resource)]),
@@ -86,7 +102,7 @@ pub(crate) fn command(op: &Op, cib: &xml::Element, secrets: &Secrets) -> String 
         Op::Apply { prune: true, .. } => add("quorate apply --prune FILE", &[]),
         Op::Apply { .. } => add("quorate apply FILE", &[]),
         Op::Service { name, .. } => {
-            let is_new = group_of(cib, name).is_none();
+            let is_new = !is_service(name);
             add(if is_new { "quorate service add" } else { "quorate service set" }, &[Some(name)]);
             let none = [String::new()];
             for (option, values) in Parts::of_operation(op).by_option() {

@@ -1,6 +1,6 @@
 //! Sends the requests of a plan that are not changes of the configuration.
 
-use crate::{FenceAction, Host, Op, Options};
+use crate::{FenceAction, Host, Op, Options, commands};
 use std::time::{Duration, Instant};
 
 use admin::attributes::{self, Lifetime};
@@ -33,8 +33,10 @@ pub fn perform(host: &dyn Host, effect: &Effect) -> Result<(), String> {
     match effect {
         Effect::Cleanup { resource, node } => {
             let op = Op::Cleanup { resource: resource.clone(), node: node.clone() };
-            op.run_on_resource(&mut cluster()?, Options::default(), &mut |_| {}).map_err(|error| {
-                format!("The cleanup failed: {error}. To retry, run `crm resource cleanup`")
+            let mut cluster = cluster()?;
+            op.run_on_resource(&mut cluster, Options::default(), &mut |_| {}).map_err(|error| {
+                let command = commands::command(&op, &cluster.view.sched.cib, &Default::default());
+                format!("The cleanup failed: {error}. To retry, run `{command}`")
             })
         }
         Effect::Restart { resource } => {

@@ -1,9 +1,10 @@
 //! The actions that buttons request, such as stopping a resource. An action is submitted as form
 //! fields, and converted to the operations of a plan.
 
+use super::build::service;
 use crate::auth::Role;
 use crate::error::{Error, Result};
-use crate::model::{ChangeNumber, Op, ResourceRole};
+use crate::model::{ChangeNumber, Model, Op, Resource, ResourceRole};
 
 /// The fields of a submitted form, in their order.
 #[derive(Clone, Debug, Default, serde::Deserialize)]
@@ -61,6 +62,7 @@ verbs! {
     Relocate = "relocate",
     Clear = "clear",
     Cleanup = "cleanup",
+    Retry = "retry",
     Standby = "standby",
     Online = "online",
     Drain = "drain",
@@ -86,6 +88,16 @@ pub struct Action {
 impl Action {
     pub fn new(verb: Verb, subject: &str) -> Action {
         Action { verb, subject: subject.to_owned(), extra: None }
+    }
+
+    /// The action that clears a resource's failures, and the label of its button. That of a part is
+    /// the one of its service, because a cleanup covers the whole group.
+    pub fn retry(model: &Model, resource: &Resource) -> (Action, &'static str) {
+        let group = resource.group.as_ref().and_then(|id| model.resource(id));
+        match Some(group.unwrap_or(resource)).filter(|it| service::applies_to(it)) {
+            Some(service) => (Action::new(Verb::Retry, &service.id), "Retry"),
+            None => (Action::new(Verb::Cleanup, &resource.id), "Clean up and retry"),
+        }
     }
 
     pub fn undo(change: ChangeNumber, cleanup: Option<&str>) -> Action {
@@ -145,6 +157,7 @@ impl Action {
             (Verb::Relocate, None) => format!("Move {subject} to another node"),
             (Verb::Clear, _) => format!("Clear the moves and bans of {subject}"),
             (Verb::Cleanup, _) => format!("Clean up the failures of {subject}"),
+            (Verb::Retry, _) => format!("Retry {subject}"),
             (Verb::Standby, _) => format!("Put {subject} in standby"),
             (Verb::Online, _) => format!("End the standby of {subject}"),
             (Verb::Drain, _) => format!("Drain {subject}"),
@@ -173,7 +186,7 @@ impl Action {
             }
             Verb::Relocate => Op::Relocate { resource, to: extra },
             Verb::Clear => Op::Clear { resource, node: None },
-            Verb::Cleanup => Op::Cleanup { resource: Some(resource), node: None },
+            Verb::Cleanup | Verb::Retry => Op::Cleanup { resource: Some(resource), node: None },
             Verb::Standby => Op::Standby { node, reason: None },
             Verb::Online => Op::Online { node },
             Verb::Drain => Op::Drain { node },

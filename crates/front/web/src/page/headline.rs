@@ -70,13 +70,13 @@ pub fn repairing_undo(
 }
 
 fn repair_buttons(context: Context<'_>, resource: &Resource, changes: &[Change]) -> Markup {
-    let cleanup = Action::new(Verb::Cleanup, &resource.id);
+    let (retry, label) = Action::retry(context.model, resource);
     html! {
         @if let Some(undo) = repairing_undo(context, resource, changes) {
             (context.button(&undo, &undo.title(), Weight::Primary))
         }
         @if !resource.failures.is_empty() {
-            (context.button(&cleanup, "Clean up and retry", Weight::Normal))
+            (context.button(&retry, label, Weight::Normal))
         }
     }
 }

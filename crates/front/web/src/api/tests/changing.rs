@@ -42,7 +42,8 @@ async fn each_operation_predicts_its_steps_and_names_its_command() {
     let cluster = Cluster::new();
     let before = cluster.cib();
     for (op, step, command) in [
-        (json!({"op": "stop", "resource": "web"}), "stop httpd on n1", "crm resource stop web"),
+        (json!({"op": "stop", "resource": "web"}), "stop httpd on n1", "quorate service stop web"),
+        (json!({"op": "stop", "resource": "db"}), "stop db on n2", "crm resource stop db"),
         (
             json!({"op": "restart", "resource": "ip"}),
             "restart httpd on n1",

@@ -75,7 +75,8 @@ fn offers(context: Context<'_>, resource: &Resource, extras: &Extras<'_>) -> Vec
         all.push(offer(Verb::Start, "Start", "Lets it run again."));
     }
     if !resource.failures.is_empty() {
-        all.push(offer(Verb::Cleanup, "Clean up and retry", "Clears its failures on all nodes."));
+        let (retry, label) = Action::retry(context.model, resource);
+        all.push(plan(retry, label, "Clears its failures on all nodes."));
     }
     let (relocate, pin) = movements(context, resource).unzip();
     // A move without a constraint is refused under ACLs.

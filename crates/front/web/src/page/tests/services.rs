@@ -135,7 +135,7 @@ async fn the_state_of_a_resource_decides_its_one_main_action() {
     for (cluster, id, expected) in [
         (site(2), "site", "Move…"),
         (site(2), "power", "Change…"),
-        (failed, "site", "Clean up and retry…"),
+        (failed, "site", "Retry…"),
         (disabled(), "site", "Start…"),
         (restricted, "site", "Pin…"),
     ] {
@@ -144,6 +144,32 @@ async fn the_state_of_a_resource_decides_its_one_main_action() {
         assert_shows(main, &[expected]);
         assert_eq!(main.matches("…</").count() - main.matches("Working…").count(), 1, "{main}");
     }
+}
+
+#[tokio::test]
+async fn each_verb_of_a_service_has_the_name_of_its_command() {
+    let mut failed = site(2);
+    failed.fail("server", 0, "No disk");
+    for (cluster, verb, label) in [
+        (disabled(), "start", "Start"),
+        (site(2), "stop", "Stop"),
+        (site(2), "restart", "Restart"),
+        (site(2), "relocate", "Move"),
+        (failed.clone(), "retry", "Retry"),
+    ] {
+        let page = Site::new(cluster.readings());
+        let html = page.get("/resource?id=site").await;
+        assert_shows(
+            between(&html, &format!("value=\"{verb}\""), "</form>"),
+            &[&format!("{label}…")],
+        );
+        let (status, html) = page.post("/plan", &[("verb", verb), ("subject", "site")]).await;
+        assert_eq!(status, StatusCode::OK, "{html}");
+        let command = format!("quorate service {} site", label.to_lowercase());
+        assert_shows(&html, &[&format!("{label} site"), &command]);
+    }
+    let part = Site::new(failed.readings()).get("/resource?id=server").await;
+    assert_eq!(field(between(&part, "value=\"retry\"", "</form>"), "subject"), "site");
 }
 
 /// Plans a form with force, because the tests' agent is not installed, and commits it.
