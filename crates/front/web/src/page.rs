@@ -14,6 +14,7 @@ mod board;
 mod build;
 mod changes;
 mod edit;
+mod failover;
 mod find;
 mod forms;
 mod headline;

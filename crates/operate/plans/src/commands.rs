@@ -110,6 +110,8 @@ pub(crate) fn command(op: &Op, cib: &xml::Element, secrets: &Secrets) -> String 
                 values.iter().for_each(|it| add(option, &[Some(&secrets.redact(it))]));
             }
         }
+        Op::Test { resource } => add("quorate service test", &[Some(resource)]),
+        Op::Cancel { job } => add("quorate jobs cancel", &[Some(job)]),
         Op::Undo { change } => add("quorate undo", &[Some(&change.to_string())]),
     }
     words.join(" ")

@@ -33,6 +33,9 @@ pub struct Written {
 /// # Errors
 /// The change conflicts with another, is no longer allowed, or would now have another effect.
 pub fn write(host: &dyn Host, real: Arc<Element>, proposal: &Proposal) -> Result<Written> {
+    if let Some(order) = &proposal.test {
+        return Ok(Written { number: order.write(host, &real, proposal.force)?, deletion: None });
+    }
     let secrets = host.secrets(&[&proposal.read, &proposal.wanted, &real]);
     let change = (&proposal.read, &proposal.wanted);
     let is_empty = !proposal.changes_configuration();

@@ -23,6 +23,7 @@ use xml::Element;
 use crate::error::{Error, ErrorKind, Result};
 use crate::jobs::relocation::Relocation;
 use crate::service::{self, Adoption, Parts};
+use crate::service_test::Preview;
 use base::secrets::{HIDDEN, has_mask, is_mask_of};
 use status::secrets::Secrets;
 
@@ -46,6 +47,23 @@ pub(crate) struct Draft<'a> {
     /// What the operations are meant to achieve, if they do not say that themselves.
     pub goals: Vec<Op>,
     pub adoption: Option<Adoption>,
+    pub test: Option<Preview>,
+}
+
+/// The state `cib` for an operation that stores a job, which ACLs do not provide for.
+pub(crate) fn job_snapshot(
+    host: &dyn Host,
+    real: &Element,
+    cib: Element,
+    secrets: &Secrets,
+) -> Result<ClusterSnapshot> {
+    if host.restricted(real).is_some() {
+        let detail = "This operation is not available under access-control roles.";
+        return Err(
+            Error::new(ErrorKind::Denied, detail).with_help("Run its command on a node instead.")
+        );
+    }
+    Ok(ClusterSnapshot::at(&host.node(), host.now(), cib, host.voters(), secrets))
 }
 
 fn refused(why: impl ToString) -> Error {
@@ -86,6 +104,7 @@ impl Draft<'_> {
             Op::Start { resource }
             | Op::Stop { resource }
             | Op::Restart { resource }
+            | Op::Test { resource }
             | Op::Manage { resource }
             | Op::Unmanage { resource } => (Some(resource), None, None),
             Op::Move { resource, to: node, until, .. } | Op::Ban { resource, node, until } => {
@@ -109,6 +128,7 @@ impl Draft<'_> {
             | Op::Delete { .. }
             | Op::Apply { .. }
             | Op::Service { .. }
+            | Op::Cancel { .. }
             | Op::Undo { .. } => (None, None, None),
         };
         let resources = self.cib.at(&["configuration", "resources"]).into_iter();
@@ -258,6 +278,16 @@ impl Draft<'_> {
                 Ok(())
             }
             Op::Service { name, .. } => self.service(name, Parts::of_operation(op)),
+            Op::Test { resource: name } | Op::Cancel { job: name } => {
+                let snapshot = job_snapshot(self.host, self.real, self.cib.clone(), self.secrets)?;
+                let preview = if matches!(op, Op::Test { .. }) {
+                    Preview::of_test
+                } else {
+                    Preview::of_cancel
+                };
+                self.test = Some(preview(self.host, &snapshot, name, self.force)?);
+                Ok(())
+            }
             Op::Undo { change } => {
                 self.accept_result(configure::undo(self.host, &self.cib, *change, self.secrets)?);
                 Ok(())
@@ -265,22 +295,9 @@ impl Draft<'_> {
         }
     }
 
-    /// The state for an operation that stores a job, which ACLs do not provide for.
     fn snapshot(&self) -> Result<ClusterSnapshot> {
-        if self.host.restricted(self.real).is_some() {
-            let detail = "This operation is not available under access-control roles.";
-            return Err(
-                Error::new(ErrorKind::Denied, detail).with_help("Use standby or move instead.")
-            );
-        }
-        let node = base::paths::host_name();
-        Ok(ClusterSnapshot::at(
-            &node,
-            self.host.now(),
-            self.cib.clone(),
-            self.host.voters(),
-            self.secrets,
-        ))
+        job_snapshot(self.host, self.real, self.cib.clone(), self.secrets)
+            .map_err(|it| it.with_help("Use standby or move instead."))
     }
 
     fn service(&mut self, name: &str, parts: Parts) -> Result<()> {

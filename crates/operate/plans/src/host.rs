@@ -34,6 +34,11 @@ pub trait Host {
         Time::now()
     }
 
+    /// This node's name in the cluster.
+    fn node(&self) -> String {
+        base::paths::host_name()
+    }
+
     /// The client name that is recorded with changes.
     fn client(&self) -> String;
 

@@ -31,6 +31,7 @@ mod propose;
 pub mod refusal;
 mod run;
 pub mod service;
+pub mod service_test;
 mod staying;
 mod store;
 pub mod validate;

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::ChangeNumber;
+use crate::service_test::TestReport;
 use status::model::{Location, Problem, ResourceRole, Time};
 use status::words;
 
@@ -172,6 +173,16 @@ pub enum Op {
         /// The HTTP statuses with which the check passes, such as `200-299,401`.
         accept_status: Option<String>,
     },
+    /// The failover test: moves the resource to each other node and back. The commit's `test` has
+    /// the progress and the result. It must be the plan's only operation.
+    Test {
+        resource: String,
+    },
+    /// Ends the job with this id, which must be `test`. The tested resource returns to its node. It
+    /// must be the plan's only operation.
+    Cancel {
+        job: String,
+    },
     /// Reverts the change with this number of `quorate changes`, such as 43, `"1.7"` or `"43+1"`.
     Undo {
         change: ChangeNumber,
@@ -249,4 +260,6 @@ pub struct Commit {
     pub reverted: bool,
     /// The services that the reverted change had stopped.
     pub reverted_because: Vec<NotRunning>,
+    /// Null unless the operation is `test`.
+    pub test: Option<TestReport>,
 }

@@ -16,6 +16,7 @@ use super::draft::Draft;
 use crate::error::{Error, ErrorKind, Result};
 use crate::jobs::trial::Limits;
 use crate::service::{self, Adoption};
+use crate::service_test::Order;
 use status::secrets::Secrets;
 
 const LIFETIME_MS: i64 = 600_000;
@@ -40,6 +41,8 @@ pub struct Proposal {
     pub trial: Option<Limits>,
     /// Set if the nodes were asked about a service. The change is then always on trial.
     pub adoption: Option<Adoption>,
+    /// Set if the plan begins or cancels a failover test, and then does nothing else.
+    pub test: Option<Order>,
 }
 
 impl Proposal {
@@ -134,6 +137,11 @@ pub fn propose(
     force: Force,
     is_cancelled: &dyn Fn() -> bool,
 ) -> Result<Proposal> {
+    let is_test = |op: &Op| matches!(op, Op::Test { .. } | Op::Cancel { .. });
+    if let Some(index) = ops.iter().position(is_test).filter(|_| ops.len() > 1) {
+        let detail = "`test` and `cancel` must be the only operation of their plan.";
+        return Err(Error::invalid(format!("/do/{index}"), detail));
+    }
     let (read, secrets) = (host.readable(real)?, host.secrets(&[real]));
     let (effects, warnings, goals, adoption) = Default::default();
     let mut draft = Draft {
@@ -146,6 +154,7 @@ pub fn propose(
         warnings,
         goals,
         adoption,
+        test: None,
     };
     for (index, op) in ops.iter().enumerate() {
         if is_cancelled() {
@@ -153,7 +162,7 @@ pub fn propose(
         }
         draft.apply(op, &format!("/do/{index}"))?;
     }
-    let Draft { cib: mut wanted, effects, mut warnings, goals, adoption, .. } = draft;
+    let Draft { cib: mut wanted, effects, mut warnings, goals, adoption, test, .. } = draft;
     let (mut found, mut stops) = (Vec::new(), Vec::new());
     configure::keep_tokens(&read, &mut wanted);
     let secrets = host.secrets(&[real, &wanted]);
@@ -219,7 +228,7 @@ pub fn propose(
     let warnings = all.filter(|text| listed.insert(text.clone())).collect();
     let problems = unmet.iter().chain(&found).map(|it| build::problem(it, &secrets));
     let problems = problems.filter(|it| listed.remove(&it.text)).collect();
-    let plan = Plan {
+    let mut plan = Plan {
         id: String::new(),
         by: host.author(),
         on_version: build::version(real),
@@ -236,6 +245,7 @@ pub fn propose(
         problems,
         commands: ops.iter().map(|op| commands::command(op, &read, &secrets)).collect(),
     };
+    let test = test.map(|it| it.fill(&mut plan, &secrets));
     let mut read = read;
     [&mut read, &mut wanted].into_iter().for_each(cib::jobs::drop_other_status);
     Ok(Proposal {
@@ -252,5 +262,6 @@ pub fn propose(
         // The start of a service includes its check, so a monitor would add nothing.
         trial: adoption.is_some().then(|| Limits { covers_monitors: false, ..Limits::default() }),
         adoption,
+        test,
     })
 }

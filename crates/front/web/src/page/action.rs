@@ -71,6 +71,8 @@ verbs! {
     Ready = "ready",
     Fence = "fence",
     ConfirmOff = "confirm_off",
+    Test = "test",
+    Cancel = "cancel",
     Delete = "delete",
     Undo = "undo",
 }
@@ -79,7 +81,7 @@ verbs! {
 #[derive(Clone, Debug, PartialEq)]
 pub struct Action {
     pub verb: Verb,
-    /// The resource, the node or the number of the change.
+    /// The resource, the node, the job or the number of the change.
     pub subject: String,
     /// The destination of a move, or the resource to clean up after an undo.
     pub extra: Option<String>,
@@ -98,6 +100,10 @@ impl Action {
             Some(service) => (Action::new(Verb::Retry, &service.id), "Retry"),
             None => (Action::new(Verb::Cleanup, &resource.id), "Clean up and retry"),
         }
+    }
+
+    pub fn cancel_test() -> Action {
+        Action::new(Verb::Cancel, cib::jobs::Kind::Test.name())
     }
 
     pub fn undo(change: ChangeNumber, cleanup: Option<&str>) -> Action {
@@ -166,6 +172,8 @@ impl Action {
             (Verb::Ready, _) => format!("End the maintenance of {subject}"),
             (Verb::Fence, _) => format!("Fence {subject}"),
             (Verb::ConfirmOff, _) => format!("Confirm that {subject} is off"),
+            (Verb::Test, _) => format!("Test the failover of {subject}"),
+            (Verb::Cancel, _) => format!("Cancel the {subject}"),
             (Verb::Delete, _) => format!("Delete {subject}"),
             (Verb::Undo, _) => format!("Undo change {subject}"),
         }
@@ -197,6 +205,8 @@ impl Action {
             // later, at the commit.
             Verb::Fence => Op::Fence { sure: node.clone(), node, action: None },
             Verb::ConfirmOff => Op::ConfirmOff { sure: node.clone(), node },
+            Verb::Test => Op::Test { resource },
+            Verb::Cancel => Op::Cancel { job: resource },
             Verb::Delete => Op::Delete { objects: vec![resource] },
             Verb::Undo => {
                 let invalid = |_| {

@@ -8,7 +8,7 @@ use super::action::Action;
 use super::build::Form;
 use super::layout::{Tab, View};
 use super::widgets::{Context, Weight, last_lines, link_button, quote, sentence};
-use super::{plan, time, timeline, url};
+use super::{failover, plan, time, timeline, url};
 use crate::auth::Role;
 use crate::model::{Change, ChangeNumber, Commit, Plan};
 
@@ -126,6 +126,7 @@ pub fn result(context: Context<'_>, plan: &Plan, commit: &Commit, events: &[Even
         [only] => format!("Committed, but {} does not run.", only.resource),
         several => format!("Committed, but {} resources do not run.", several.len()),
     };
+    let title = commit.test.as_ref().map_or(title, failover::title);
     let reason = |id: &str| {
         let failures = &context.model.resource(id)?.failures;
         failures.iter().max_by_key(|failure| failure.at)?.says.as_deref()
@@ -141,6 +142,7 @@ pub fn result(context: Context<'_>, plan: &Plan, commit: &Commit, events: &[Even
                     @if let Some(took) = commit.took_s { " It took " (time::precise((took * 1000.0) as i64)) "." }
                 }
             }
+            @if let Some(test) = &commit.test { (failover::report(test)) }
             @for error in &commit.errors { p.error { (sentence(error)) } }
             @if !commit.differences.is_empty() { div.reason { "Differences from the plan:" ul { @for line in &commit.differences { li { (line) } } } } }
             @for it in &commit.reverted_because { div.reason { (it.resource) " did not run. " @let (why, lines) = split_last_lines(&it.why); (why) (last_lines(&lines)) } }
@@ -160,6 +162,7 @@ pub fn result(context: Context<'_>, plan: &Plan, commit: &Commit, events: &[Even
                 @let undo = Action::undo(number, failed.map(|it| it.resource.as_str()));
                 (context.button(&undo, &undo.title(), Weight::Normal))
             }
+            @if commit.test.as_ref().is_some_and(|it| it.step.is_some()) { (failover::cancel_button(context)) }
             (link_button("/", "Go to the overview", Weight::Primary))
         }
     };

@@ -4,9 +4,12 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use ::plans::jobs::failover_test::FailoverTest;
+use ::plans::service::Parts;
 use admin::leftovers;
 use cib::store::Store;
 use events::{At, Event, EventData, Filter};
+use status::jobs::Job;
 use tokio::sync::watch;
 
 use super::address::Address;
@@ -161,12 +164,17 @@ impl Loader<'_> {
         let constraints = cib.and_then(|cib| cib.at(&["configuration", "constraints"]));
         let real = state.snapshot().readings.cib.clone();
         let is_restricted = real.as_ref().is_some_and(|it| caller.restricted(it).is_some());
+        let test = cib.and_then(|cib| FailoverTest::of(cib).ok()?);
         let extras = resource::Extras {
             report,
             operations: &operations,
             constraints,
             changes: &changes,
             is_restricted,
+            test_step: test.filter(|it| it.resource == id).map(|it| it.summary()),
+            has_files: cib
+                .and_then(|cib| Parts::of(cib, id))
+                .is_some_and(|it| !it.files.is_empty()),
         };
         let is_denied = real
             .is_some_and(|real| !::plans::may_operate(&plans::Request(state, caller), &real, id));

@@ -11,7 +11,7 @@ use status::problems::Kind;
 use super::build::Form;
 use super::layout::{Tab, View};
 use super::widgets::{Context, Icon, Weight, count, resource_link, sentence, some_of};
-use super::{board, headline};
+use super::{board, failover, headline};
 use crate::auth::Role;
 use crate::model::{
     Change, Failure, FencingState, NodeFencing, NodeKind, NodeState, ResourceKind, Time,
@@ -124,6 +124,7 @@ fn jobs(context: Context<'_>) -> Markup {
                     b { (it.title) @if it.stuck { ", stuck" } } ": " (it.progress()) " "
                     small.soft { "(" (it.id) ", started by " (it.owner) ", " (context.elapsed(it.since)) " ago)" }
                 }
+                @if it.id == cib::jobs::Kind::Test.name() { div.buttons { (failover::cancel_button(context)) } }
             }
         }
     }

@@ -2,6 +2,7 @@
 
 use maud::{Markup, html};
 use plans::Proposal;
+use plans::service_test::Order;
 
 use super::action::{Action, Fields};
 use super::build::group;
@@ -63,6 +64,7 @@ pub fn view(
         (_, Some([Op::Service { name, .. }]), _) | (.., [name]) => format!("Change {name}"),
         _ => "Change the configuration".into(),
     };
+    let test = proposal.and_then(|it| it.test.as_ref());
     let danger = action.and_then(|action| Some((action.danger()?, &action.subject)));
     // The warning of a dangerous action is shown once, directly above the form.
     let is_new = |warning: &&String| danger.as_ref().is_none_or(|(text, _)| text != *warning);
@@ -85,9 +87,16 @@ pub fn view(
                 section.sheet {
                     h2 { "Result" }
                     @if is_empty { p.outcome { "There is nothing to commit." } }
+                    @else if let Some(Order::Begin(route)) = test {
+                        p.outcome { (resource_link(&route.resource)) " is down during each move, and ends on " (route.origin) "." }
+                        p { "At the first failure, or if you cancel the test, the cluster returns it there." }
+                    }
+                    @else if let Some(Order::Cancel(test)) = test {
+                        p.outcome { (resource_link(&test.resource)) " returns to " (test.origin) "." }
+                    }
                     @else { (outcome(&plan.in_the_end, &plan.not_running)) }
                     @if !plan.away_s.is_empty() {
-                        p { "Expected downtime: " (some_of(plan.away_s.iter().map(downtime))) "." }
+                        p { "Expected downtime" @if test.is_some() { " for each move" } ": " (some_of(plan.away_s.iter().map(downtime))) "." }
                     }
                     @for warning in plan.warnings.iter().filter(is_new) { p.warning { (sentence(warning)) } }
                     @if let Some(text) = action.and_then(|it| group::left_behind(context.model, it, plan)) { p.warning { (sentence(&text)) } }

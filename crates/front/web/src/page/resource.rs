@@ -18,7 +18,7 @@ use super::widgets::{
 use super::{board, headline, time};
 use crate::error::Result;
 use crate::model::{
-    Change, Failure, Operation, Resource, ResourceKind, ResourceRole, ResourceState,
+    Change, Failure, Operation, ReadyState, Resource, ResourceKind, ResourceRole, ResourceState,
 };
 use status::secrets::HIDDEN;
 
@@ -37,6 +37,10 @@ pub struct Extras<'a> {
     pub changes: &'a [Change],
     /// Whether ACLs apply to the user.
     pub is_restricted: bool,
+    /// The step of its failover test, while one runs.
+    pub test_step: Option<String>,
+    /// Whether it is a service that declares files.
+    pub has_files: bool,
 }
 
 pub fn view(context: Context<'_>, resource: &Resource, extras: &Extras<'_>) -> View {
@@ -47,13 +51,13 @@ pub fn view(context: Context<'_>, resource: &Resource, extras: &Extras<'_>) -> V
         };
         let sheets = [
             sheet("placement", "Placement", placement(context, resource, &extras.report)),
-            sheet("readiness", "Readiness", readiness(context, resource)),
+            sheet("readiness", "Readiness", readiness(context, resource, extras.has_files)),
             sheet("operations", "Operations", operations(context, resource, extras.operations)),
             sheet("related", "Dependencies", related(context, resource, extras.constraints)),
             sheet("parameters", "Parameters", parameters(resource)),
         ];
         html! {
-            (fragments.add("head", head(context, resource, &title, extras.changes)))
+            (fragments.add("head", head(context, resource, &title, extras)))
             (fragments.add("actions", actions::view(context, resource, extras)))
             div.columns { @for sheet in sheets { (sheet) } }
         }
@@ -93,7 +97,7 @@ fn state(context: Context<'_>, resource: &Resource) -> String {
     }
 }
 
-fn head(context: Context<'_>, resource: &Resource, title: &str, changes: &[Change]) -> Markup {
+fn head(context: Context<'_>, resource: &Resource, title: &str, extras: &Extras<'_>) -> Markup {
     let model = context.model;
     let problem = model.problems.iter().find(|it| {
         matches!(&it.typed.1, Subject::Resource(id) if *id == resource.id)
@@ -118,14 +122,16 @@ fn head(context: Context<'_>, resource: &Resource, title: &str, changes: &[Chang
                 } @else if let Some(since) = since {
                     p.lead.soft { "Since " (time::full(since)) "." }
                 }
-                @if let Some(test) = resource.last_test {
+                @if let Some(step) = &extras.test_step {
+                    p { "A failover test is running. " (step) }
+                } @else if let Some(test) = resource.last_test {
                     p.soft { "Failover: " (last_test(context, test)) ", on " (time::full(test.at)) "." }
                 } @else if service::applies_to(resource) {
-                    p.soft { "Failover: not tested yet. " code { "quorate service test " (resource.id) } " tests it." }
+                    p.soft { "Failover: not tested yet." }
                 }
                 @if let Some(description) = &resource.description { p.soft { (description) } }
             }
-            (failures(context, resource, changes))
+            (failures(context, resource, extras.changes))
         }
     }
 }
@@ -327,10 +333,16 @@ fn operations(context: Context<'_>, resource: &Resource, operations: &[Operation
     }
 }
 
-fn readiness(context: Context<'_>, resource: &Resource) -> Markup {
+fn readiness(context: Context<'_>, resource: &Resource, has_files: bool) -> Markup {
     html! {
         @if resource.readiness.is_empty() { p { "No node has published a check of it." } } @else {
             (readiness_table(context, &resource.readiness))
+        }
+        @if has_files && resource.readiness.iter().any(|it| it.state == ReadyState::NotReady) {
+            p.soft {
+                "If its files differ, run " code { "quorate service push " (resource.id) }
+                " as root on the node that has the right ones."
+            }
         }
     }
 }

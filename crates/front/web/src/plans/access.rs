@@ -100,6 +100,10 @@ impl plans::Host for Request<'_> {
         }
     }
 
+    fn node(&self) -> String {
+        self.0.snapshot().readings.node.clone()
+    }
+
     fn client(&self) -> String {
         client_name(self.1)
     }

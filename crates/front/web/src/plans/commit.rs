@@ -10,7 +10,8 @@ use plans::commit::Written;
 use plans::comparison::{Comparison, Reader};
 use plans::jobs::Watch;
 use plans::jobs::trial::{self, TrialOutcome};
-use plans::{Proposal, effects};
+use plans::service_test::{Guide, Order, TestReport};
+use plans::{Host, Proposal, effects};
 
 use super::access::{self, Request};
 use crate::auth::Caller;
@@ -70,8 +71,17 @@ pub(super) async fn run(
         differences: Vec::new(),
         reverted: false,
         reverted_because: Vec::new(),
+        test: None,
     };
+    let guide = match &proposal.test {
+        Some(Order::Begin(route)) => Some(Guide::new(route.clone(), &commit.on)),
+        Some(Order::Cancel(_)) | None => None,
+    };
+    commit.test = guide.as_ref().map(|it| it.report.clone());
     entry.progress.send_replace(Progress::Committed(commit.clone().into()));
+    if let Some(order) = proposal.test.clone().filter(|_| Request(&state, &caller).is_live()) {
+        commit = follow_test(&state, &entry, commit, (order, guide)).await;
+    }
     let requests = proposal.effects.clone();
     let on_trial = Some(proposal).filter(|it| it.trial.is_some());
     let (shared, who) = (state.clone(), caller.clone());
@@ -134,6 +144,38 @@ pub(super) async fn run(
     entry.progress.send_replace(Progress::Committed(commit.into()));
 }
 
+/// Leads a test to its end, or waits for the end of one that is cancelled.
+async fn follow_test(
+    state: &AppState,
+    entry: &Arc<Entry>,
+    before: Commit,
+    (order, guide): (Order, Option<Guide>),
+) -> Commit {
+    let (shared, entry, mut commit) = (state.clone(), entry.clone(), before.clone());
+    let followed = blocking(move || {
+        let mut watch = Watch::open(&shared.backend().cib)?;
+        let Some(mut guide) = guide else {
+            return Ok(order.await_end(&mut watch).map(|()| commit)?);
+        };
+        let mut publish = |report: &TestReport| {
+            commit.test = Some(report.redacted(&shared.snapshot().secrets));
+            entry.progress.send_replace(Progress::Committed(commit.clone().into()));
+        };
+        guide.run(&mut watch, &mut publish)?;
+        publish(&guide.report);
+        Ok(commit)
+    });
+    followed.await.unwrap_or_else(|error| {
+        let mut commit = before;
+        commit.test.iter_mut().for_each(|it| it.step = None);
+        commit.errors.push(format!(
+            "Cannot follow the test, so the cluster ends it and returns the service. {}",
+            error.detail
+        ));
+        commit
+    })
+}
+
 /// Waits until a snapshot has `version`, and the cluster is idle.
 async fn until_idle(state: &AppState, version: CibVersion) -> Result<()> {
     let (mut dc, mut idle) = (Dc::new(state.backend().cib.is_local()), Idle::default());
@@ -175,11 +217,16 @@ fn write(
     // The caller's role may have changed since the plan was made.
     access::require_roles(caller, &proposal.ops)?;
     access::require_live(state)?;
-    if proposal.trial.is_some() || status::jobs::differ(&proposal.read, &proposal.wanted) {
+    if proposal.trial.is_some()
+        || proposal.test.is_some()
+        || status::jobs::differ(&proposal.read, &proposal.wanted)
+    {
         plans::jobs::await_join(&state.backend().cib, JOIN_WAIT, &mut |_| {})?;
     }
     let location = &state.backend().cib;
-    let reader = location.is_local().then(|| Reader::begin(location, proposal.announced.clone()));
+    // The test judges its own moves.
+    let is_compared = location.is_local() && proposal.test.is_none();
+    let reader = is_compared.then(|| Reader::begin(location, proposal.announced.clone()));
     let written = plans::commit::write(&Request(state, caller), access::current(state)?, proposal);
     match written.map_err(Error::from) {
         Err(mut error) if error.kind == ErrorKind::PlanOutdated => {

@@ -67,10 +67,30 @@ pub fn view(input: &Input<'_>) -> Result<View> {
             "Equal files",
             "files",
             Some(&files),
-            "Files and folders that must be equal on all nodes, separated by commas",
+            "Files and folders that must be equal on all nodes, separated by commas. !PATH excludes a file that each node has for itself.",
         ),
     ];
-    let has_rare = rare.iter().any(|(_, name, current, _)| !input.value(name, *current).is_empty());
+    let limits = [
+        (
+            "Start timeout",
+            "start_timeout",
+            parts.start_timeout.as_deref(),
+            "How long it may need until it runs and its check passes, such as 90s",
+        ),
+        (
+            "Stop timeout",
+            "stop_timeout",
+            parts.stop_timeout.as_deref(),
+            "How long each unit may need to stop, such as 2min. If a stop fails, the cluster fences the node.",
+        ),
+        (
+            "Accepted statuses",
+            "accept_status",
+            parts.accept_status.as_deref(),
+            "The HTTP statuses with which the check passes, such as 200-299,401",
+        ),
+    ];
+    let sections = [("File system and readiness", rare), ("Timeouts and HTTP statuses", limits)];
     let field = |(label, name, current, hint)| input.text_field(label, name, current, hint);
     let content = html! {
         p {
@@ -79,9 +99,11 @@ pub fn view(input: &Input<'_>) -> Result<View> {
         }
         @if name.is_none() { (input.text_field("Name", "id", None, "Such as web")) }
         @for it in usual { (field(it)) }
-        details open[has_rare] {
-            summary { "File system and readiness" }
-            div { @for it in rare { (field(it)) } }
+        @for (summary, fields) in sections {
+            details open[fields.iter().any(|(_, name, current, _)| !input.value(name, *current).is_empty())] {
+                summary { (summary) }
+                div { @for it in fields { (field(it)) } }
+            }
         }
     };
     let title = name.map_or("Add a service".into(), |name| format!("Change {name}"));

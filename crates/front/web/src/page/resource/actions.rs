@@ -65,6 +65,9 @@ fn offers(context: Context<'_>, resource: &Resource, extras: &Extras<'_>) -> Vec
     let offer = |verb, label, effect| plan(Action::new(verb, id), label, effect);
     let is_disabled = resource.wanted == ResourceRole::Stopped;
     let mut all = Vec::new();
+    if extras.test_step.is_some() && !extras.is_restricted {
+        all.push(plan(Action::cancel_test(), "Cancel the test", "Returns it to its node."));
+    }
     if !resource.managed {
         all.push(offer(Verb::Manage, "Manage", "Lets the cluster start and stop it again."));
     }
@@ -79,7 +82,12 @@ fn offers(context: Context<'_>, resource: &Resource, extras: &Extras<'_>) -> Vec
         all.push(plan(retry, label, "Clears its failures on all nodes."));
     }
     let (relocate, pin) = movements(context, resource).unzip();
-    // A move without a constraint is refused under ACLs.
+    // A move without a constraint and a test are refused under ACLs.
+    let may_test = relocate.is_some()
+        && resource.parent.is_none()
+        && !resource.fence_device
+        && !extras.is_restricted
+        && extras.test_step.is_none();
     let [early, late] = match (resource.fence_device, extras.is_restricted) {
         (true, _) => [None, pin],
         (_, true) => [pin, None],
@@ -96,6 +104,9 @@ fn offers(context: Context<'_>, resource: &Resource, extras: &Extras<'_>) -> Vec
     }
     if !is_disabled {
         all.push(offer(Verb::Stop, "Stop", "Keeps it stopped on all nodes."));
+    }
+    if may_test {
+        all.push(offer(Verb::Test, "Test", "Moves it to each other node and back."));
     }
     all.extend(late);
     // A ban of a group's member affects the whole group.

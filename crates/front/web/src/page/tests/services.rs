@@ -172,6 +172,78 @@ async fn each_verb_of_a_service_has_the_name_of_its_command() {
     assert_eq!(field(between(&part, "value=\"retry\"", "</form>"), "subject"), "site");
 }
 
+#[tokio::test]
+async fn a_test_has_a_plan_shows_its_progress_and_can_be_cancelled() {
+    let mut page = Site::new(site(2).readings());
+    assert_shows(&page.get("/resource?id=site").await, &["Test…"]);
+    let (_, html) = page.post("/plan", &[("verb", "test"), ("subject", "site")]).await;
+    assert_shows(&html, &["move site to n1", "return site to n2", "quorate service test site"]);
+    let (id, mut snapshots) = (field(&html, "plan"), page.state.subscribe());
+    crate::plans::commit(&page.state, &page.caller, id, Duration::ZERO, None).await.unwrap();
+    snapshots.changed().await.unwrap();
+    let result = page.get(&url::of("/result", "plan", id)).await;
+    assert_shows(&result, &["The test of site is running.", "Cancel the test…"]);
+    assert!(!result.contains("Undo"));
+    for target in ["/", "/resource?id=site"] {
+        let html = page.get(target).await;
+        assert_eq!(field(between(&html, "value=\"cancel\"", "</form>"), "subject"), "test");
+    }
+    let (_, html) = page.post("/plan", &[("verb", "cancel"), ("subject", "test")]).await;
+    assert_shows(&html, &["Cancel the test", "site returns to n2."]);
+    page.caller = user("bob", Role::Read);
+    assert_shows(&page.get("/").await, &["Cancel the test… (needs the role operate)"]);
+}
+
+#[tokio::test]
+async fn the_form_passes_its_timeouts_and_statuses_on() {
+    let page = Site::new(Cluster::of(&["n1", "n2"]).readings());
+    let form = page.get("/edit?form=service").await;
+    assert_shows(&form, &["!PATH excludes"]);
+    let limits = [("start_timeout", "90s"), ("stop_timeout", "2min"), ("accept_status", "401")];
+    limits.iter().for_each(|(name, _)| assert_eq!(field(&form, name), ""));
+    let usual = [("form", "service"), ("id", "web"), ("units", "shop"), ("check", "http://:80/")];
+    let address = [("addresses", "192.0.2.9/24"), ("force", "1")];
+    let (_, html) = page.post("/plan", &[&usual[..], &address, &limits].concat()).await;
+    let proposal = crate::plans::proposal(&page.state, &page.caller, field(&html, "plan")).unwrap();
+    let [Op::Service { start_timeout, stop_timeout, accept_status, .. }] = &proposal.ops[..] else {
+        panic!("{:?}", proposal.ops);
+    };
+    assert_eq!(
+        [start_timeout, stop_timeout, accept_status].map(Option::as_deref),
+        limits.map(|it| Some(it.1))
+    );
+}
+
+#[tokio::test]
+async fn a_service_with_files_names_the_push_while_a_node_is_not_ready() {
+    let files = parameter("ready", "files", "/etc/site");
+    let operation = format!(
+        "<operations><op id='ready' name='readiness' interval='0'>{files}</op></operations>"
+    );
+    for (operation, verdict, is_named) in [
+        (&*operation, CheckResult::Fails, true),
+        (&*operation, CheckResult::Passed, false),
+        ("", CheckResult::Fails, false),
+    ] {
+        let mut cluster = site(2);
+        cluster.resources = cluster
+            .resources
+            .replace("</primitive></group>", &format!("{operation}</primitive></group>"));
+        let resources = [("server".into(), vec![verdict.note("/etc/site differs")])].into();
+        let report = Report {
+            at: Time::now().s(),
+            found: Host { resources, ..Host::default() },
+            ..Report::default()
+        };
+        let readiness =
+            Arc::new(Readiness { hosts: [("n3".into(), report)].into(), ..Readiness::default() });
+        let html =
+            Site::new(Readings { readiness, ..cluster.readings() }).get("/resource?id=site").await;
+        let sheet = between(&html, "id=\"readiness\"", "</section>");
+        assert_eq!(sheet.contains("quorate service push site"), is_named, "{sheet}");
+    }
+}
+
 /// Plans a form with force, because the tests' agent is not installed, and commits it.
 async fn commit(site: &Site, fields: &[(&str, &str)]) {
     let (status, html) = site.post("/plan", &[fields, &[("force", "1")]].concat()).await;
