@@ -71,6 +71,14 @@ class Tab {
     await Promise.all([loaded, this.page.getByRole(role, { name, exact: true }).first().click()]);
   }
 
+  // Opens the page of a node, a resource or a part of a service.
+  async openFromOverview(name) {
+    await this.click('link', 'Now');
+    const link = this.page.getByRole('link', { name, exact: true });
+    while (await link.count() === 0) await this.click('link', /^show \d+ parts? of /);
+    await this.click('link', name);
+  }
+
   async openOtherActions() {
     await this.page.getByText('Other actions').click();
   }
@@ -109,6 +117,9 @@ async function logIn(tab) {
   await tab.step('login and overview', async () => {
     await tab.logIn(settings.password);
     await tab.shows('h1', 'Everything runs.');
+    await tab.shows('tr:has(a:text-is("web"))', 'runs');
+    assert.equal(await tab.page.locator('#board a:text-is("web-server")').count(), 0);
+    await tab.click('link', 'show 2 parts of web');
     await tab.shows('tr:has(a:text-is("web-server"))', 'runs');
     await tab.shows('tr:has(a:text-is("db")) .m-promoted', 'promoted');
     await tab.shows('tr:has(a:text-is("db")) .m-unpromoted', 'unpromoted');
@@ -119,7 +130,7 @@ async function logIn(tab) {
 async function failAndUndo(tab) {
   const { page } = tab;
   await tab.step('the form has the parameters of the agent, and no secret', async () => {
-    await tab.click('link', 'web-server');
+    await tab.openFromOverview('web-server');
     await tab.shows('h1', 'web-server runs on');
     assert.ok(!(await page.content()).includes(settings.secret));
     await tab.change();
@@ -186,7 +197,7 @@ async function commit(tab, button, planned) {
 
 async function operate(tab) {
   const { page } = tab;
-  const open = async name => { await tab.click('link', 'Now'); await tab.click('link', name); };
+  const open = name => tab.openFromOverview(name);
   let target;
   await tab.step('a member of a group moves to a chosen node', async () => {
     await open('web-server');
@@ -241,7 +252,7 @@ async function operate(tab) {
 // Builds a service with forms only, breaks it with the automatic revert, and deletes it.
 async function build(tab) {
   const { page } = tab;
-  const open = async name => { await tab.click('link', 'Now'); await tab.click('link', name); };
+  const open = name => tab.openFromOverview(name);
   const preview = async planned => { await tab.click('button', 'Preview…'); await tab.shows('.diff', planned); };
   const confirm = async () => { await tab.click('button', 'Commit'); await tab.shows('h1', 'Done.'); };
   const members = [
@@ -441,9 +452,9 @@ async function loseCluster(live, plain) {
   await wall.step('the link for a wall screen can only read', async () => {
     const link = new URL(await request('wall-link'));
     await wall.page.goto(link.pathname + link.hash);
-    await wall.shows('#board', 'web-server');
+    await wall.shows('#board', 'web');
     assert.equal(new URL(wall.page.url()).hash, '');
-    await wall.click('link', 'web-server');
+    await wall.click('link', 'web');
     await wall.shows('.buttons', 'needs the role operate');
     assert.equal(await wall.page.locator('main button:enabled').count(), 0);
     await wall.page.close();

@@ -28,6 +28,31 @@ async function openForm() {
   await click('link', 'Change…');
 }
 
+// Follows one of the actions of web to its plan.
+async function plan(button, command) {
+  await click('link', 'Now');
+  await click('link', 'web');
+  if (!await page.getByRole('button', { name: button, exact: true }).isVisible()) await page.getByText('Other actions').click();
+  await click('button', button);
+  await shows('.commands', command);
+}
+
+async function perform(verb, result) {
+  await plan(`${verb}…`, `quorate service ${verb.toLowerCase()} web`);
+  await click('button', 'Commit');
+  await shows('h1', 'Done.');
+  await click('link', 'Now');
+  await shows(ROW, result);
+}
+
+async function beginTest() {
+  await plan('Test…', 'quorate service test web');
+  await click('button', 'Commit');
+  await shows('h1', 'The test of web is running.');
+}
+
+const rowNames = (within = page) => within.locator('#board tbody a.row').allInnerTexts();
+
 const STEPS = {
   async add(address, check, usedAddress) {
     await hasLayout('empty');
@@ -75,6 +100,66 @@ const STEPS = {
     await shows('.reason samp', text);
     await hasLayout('log');
   },
+
+  async verbs() {
+    await perform('Stop', 'disabled on all nodes');
+    for (const verb of ['Start', 'Restart', 'Move']) await perform(verb, 'answers');
+  },
+
+  async retry() {
+    await perform('Retry', 'answers');
+    await page.locator(`${ROW} .m-failed`).waitFor({ state: 'detached' });
+  },
+
+  async test(title, detail) {
+    await beginTest();
+    await shows('h1', title);
+    await shows('.tested', detail);
+    await hasLayout(`test-${title.split(' ')[2]}`);
+  },
+
+  // The browser ends while the test runs.
+  async leave() {
+    await plan('Test…', 'quorate service test web');
+    await hasLayout('test-plan');
+    await beginTest();
+  },
+
+  async cancel() {
+    await beginTest();
+    await click('button', 'Cancel the test…');
+    await shows('.plan', 'return web to');
+    await click('button', 'Commit');
+    await shows('h1', 'Done.');
+  },
+
+  async nine(browser) {
+    await shows('h1', 'Everything runs.');
+    assert.equal((await rowNames()).filter(name => name !== 'plugs').length, 9);
+    await hasLayout('nine');
+    await page.setViewportSize({ width: 1280, height: 720 });
+    const button = await page.getByRole('link', { name: 'Add a service…' }).boundingBox();
+    assert.ok(button.y < (await page.locator('#board table').boundingBox()).y && button.y + button.height < 720);
+
+    const storageState = await page.context().storageState();
+    const plain = await browser.newPage({ baseURL, ignoreHTTPSErrors: true, javaScriptEnabled: false, storageState });
+    await plain.goto('/');
+    for (const tab of [page, plain]) {
+      await Promise.all([tab.waitForEvent('load'), tab.getByRole('link', { name: 'show 3 parts of web' }).click()]);
+      assert.equal((await rowNames(tab)).filter(name => name.startsWith('web')).length, 4);
+    }
+    await hasLayout('parts');
+
+    // Another tab stops web, which updates the board of this one.
+    const watching = page;
+    page = await browser.newPage({ baseURL, ignoreHTTPSErrors: true, storageState });
+    page.setDefaultTimeout(TIMEOUT);
+    await page.goto('/');
+    await perform('Stop', 'disabled on all nodes');
+    page = watching;
+    await shows(ROW, 'disabled on all nodes');
+    assert.equal((await rowNames()).filter(name => name.startsWith('web')).length, 4);
+  },
 };
 
 async function main() {
@@ -87,7 +172,7 @@ async function main() {
     await page.getByLabel('User').fill(user);
     await page.getByLabel('Password').fill(password);
     await click('button', 'Log in');
-    await STEPS[step](...stepArguments);
+    await STEPS[step](...stepArguments, browser);
   } catch (error) {
     const text = await page?.locator('main').innerText({ timeout: 5000 }).catch(() => '');
     console.error(`${error.stack}\n${text?.replace(/\s+/g, ' ').slice(0, 3000)}`);
