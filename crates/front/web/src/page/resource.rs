@@ -129,6 +129,9 @@ fn head(context: Context<'_>, resource: &Resource, title: &str, extras: &Extras<
                 } @else if service::applies_to(resource) {
                     p.soft { "Failover: not tested yet." }
                 }
+                @if service::applies_to(resource) {
+                    p.soft { code { "quorate service logs " (resource.id) } " shows what its units have logged." }
+                }
                 @if let Some(description) = &resource.description { p.soft { (description) } }
             }
             (failures(context, resource, extras.changes))
