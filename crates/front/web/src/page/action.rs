@@ -1,9 +1,10 @@
 //! The actions that buttons request, such as stopping a resource. An action is submitted as form
 //! fields, and converted to the operations of a plan.
 
+use super::build::service;
 use crate::auth::Role;
 use crate::error::{Error, Result};
-use crate::model::{ChangeNumber, Op, ResourceRole};
+use crate::model::{ChangeNumber, Model, Op, Resource, ResourceRole};
 
 /// The fields of a submitted form, in their order.
 #[derive(Clone, Debug, Default, serde::Deserialize)]
@@ -15,6 +16,11 @@ impl Fields {
     pub fn get(&self, name: &str) -> Option<&str> {
         let (_, value) = self.0.iter().find(|(key, _)| key == name)?;
         Some(value.as_str()).filter(|value| !value.is_empty())
+    }
+
+    /// The values of a field that may be repeated.
+    pub fn all<'a>(&'a self, name: &'a str) -> impl Iterator<Item = &'a str> {
+        self.0.iter().filter(move |(key, _)| key == name).map(|(_, value)| value.as_str())
     }
 
     pub fn require(&self, name: &str) -> Result<&str> {
@@ -56,6 +62,7 @@ verbs! {
     Relocate = "relocate",
     Clear = "clear",
     Cleanup = "cleanup",
+    Retry = "retry",
     Standby = "standby",
     Online = "online",
     Drain = "drain",
@@ -64,6 +71,8 @@ verbs! {
     Ready = "ready",
     Fence = "fence",
     ConfirmOff = "confirm_off",
+    Test = "test",
+    Cancel = "cancel",
     Delete = "delete",
     Undo = "undo",
 }
@@ -72,7 +81,7 @@ verbs! {
 #[derive(Clone, Debug, PartialEq)]
 pub struct Action {
     pub verb: Verb,
-    /// The resource, the node or the number of the change.
+    /// The resource, the node, the job or the number of the change.
     pub subject: String,
     /// The destination of a move, or the resource to clean up after an undo.
     pub extra: Option<String>,
@@ -81,6 +90,20 @@ pub struct Action {
 impl Action {
     pub fn new(verb: Verb, subject: &str) -> Action {
         Action { verb, subject: subject.to_owned(), extra: None }
+    }
+
+    /// The action that clears a resource's failures, and the label of its button. That of a part is
+    /// the one of its service, because a cleanup covers the whole group.
+    pub fn retry(model: &Model, resource: &Resource) -> (Action, &'static str) {
+        let group = resource.group.as_ref().and_then(|id| model.resource(id));
+        match Some(group.unwrap_or(resource)).filter(|it| service::applies_to(it)) {
+            Some(service) => (Action::new(Verb::Retry, &service.id), "Retry"),
+            None => (Action::new(Verb::Cleanup, &resource.id), "Clean up and retry"),
+        }
+    }
+
+    pub fn cancel_test() -> Action {
+        Action::new(Verb::Cancel, cib::jobs::Kind::Test.name())
     }
 
     pub fn undo(change: ChangeNumber, cleanup: Option<&str>) -> Action {
@@ -140,6 +163,7 @@ impl Action {
             (Verb::Relocate, None) => format!("Move {subject} to another node"),
             (Verb::Clear, _) => format!("Clear the moves and bans of {subject}"),
             (Verb::Cleanup, _) => format!("Clean up the failures of {subject}"),
+            (Verb::Retry, _) => format!("Retry {subject}"),
             (Verb::Standby, _) => format!("Put {subject} in standby"),
             (Verb::Online, _) => format!("End the standby of {subject}"),
             (Verb::Drain, _) => format!("Drain {subject}"),
@@ -148,6 +172,8 @@ impl Action {
             (Verb::Ready, _) => format!("End the maintenance of {subject}"),
             (Verb::Fence, _) => format!("Fence {subject}"),
             (Verb::ConfirmOff, _) => format!("Confirm that {subject} is off"),
+            (Verb::Test, _) => format!("Test the failover of {subject}"),
+            (Verb::Cancel, _) => format!("Cancel the {subject}"),
             (Verb::Delete, _) => format!("Delete {subject}"),
             (Verb::Undo, _) => format!("Undo change {subject}"),
         }
@@ -168,7 +194,7 @@ impl Action {
             }
             Verb::Relocate => Op::Relocate { resource, to: extra },
             Verb::Clear => Op::Clear { resource, node: None },
-            Verb::Cleanup => Op::Cleanup { resource: Some(resource), node: None },
+            Verb::Cleanup | Verb::Retry => Op::Cleanup { resource: Some(resource), node: None },
             Verb::Standby => Op::Standby { node, reason: None },
             Verb::Online => Op::Online { node },
             Verb::Drain => Op::Drain { node },
@@ -179,6 +205,8 @@ impl Action {
             // later, at the commit.
             Verb::Fence => Op::Fence { sure: node.clone(), node, action: None },
             Verb::ConfirmOff => Op::ConfirmOff { sure: node.clone(), node },
+            Verb::Test => Op::Test { resource },
+            Verb::Cancel => Op::Cancel { job: resource },
             Verb::Delete => Op::Delete { objects: vec![resource] },
             Verb::Undo => {
                 let invalid = |_| {

@@ -1,11 +1,15 @@
 //! Gathers what a view shows from the services, and renders it.
 
+use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use ::plans::jobs::failover_test::FailoverTest;
+use ::plans::service::Parts;
 use admin::leftovers;
 use cib::store::Store;
 use events::{At, Event, EventData, Filter};
+use status::jobs::Job;
 use tokio::sync::watch;
 
 use super::address::Address;
@@ -68,7 +72,7 @@ impl Loader<'_> {
     pub async fn load(&self, address: &Address) -> Result<Loaded> {
         let (state, caller, context) = (self.state, self.caller, self.context());
         let view = match address {
-            Address::Now => return self.now().await,
+            Address::Now(open) => return self.now(open).await,
             Address::Resource(id) => return self.resource(id).await,
             Address::Result(plan) => return self.result(plan).await,
             Address::Node(name) => self.node(name).await?,
@@ -117,7 +121,7 @@ impl Loader<'_> {
         ids
     }
 
-    async fn now(&self) -> Result<Loaded> {
+    async fn now(&self, open: &BTreeSet<String>) -> Result<Loaded> {
         let has_failure = self.visible.model.resources.iter().any(|it| !it.failures.is_empty());
         let (changes, is_provisional) = self.recent_if_ready(has_failure).await;
         let journal = self.state.backend().journal.clone();
@@ -141,7 +145,7 @@ impl Loader<'_> {
             moves: &moves,
             port: self.port,
         };
-        Ok(Loaded { view: now::view(self.context(), &extras), is_provisional })
+        Ok(Loaded { view: now::view(self.context(), open, &extras), is_provisional })
     }
 
     async fn resource(&self, id: &str) -> Result<Loaded> {
@@ -160,12 +164,17 @@ impl Loader<'_> {
         let constraints = cib.and_then(|cib| cib.at(&["configuration", "constraints"]));
         let real = state.snapshot().readings.cib.clone();
         let is_restricted = real.as_ref().is_some_and(|it| caller.restricted(it).is_some());
+        let test = cib.and_then(|cib| FailoverTest::of(cib).ok()?);
         let extras = resource::Extras {
             report,
             operations: &operations,
             constraints,
             changes: &changes,
             is_restricted,
+            test_step: test.filter(|it| it.resource == id).map(|it| it.summary()),
+            has_files: cib
+                .and_then(|cib| Parts::of(cib, id))
+                .is_some_and(|it| !it.files.is_empty()),
         };
         let is_denied = real
             .is_some_and(|real| !::plans::may_operate(&plans::Request(state, caller), &real, id));

@@ -52,6 +52,58 @@ async fn the_row_of_a_group_has_its_state_and_the_readiness_of_each_node() {
     );
 }
 
+/// The names in the board's rows, without the fence device.
+fn rows(html: &str) -> Vec<&str> {
+    let links = between(html, "id=\"board\"", "</table>").split("<a class=\"row\"").skip(1);
+    links.map(|it| between(it, ">", "<")).filter(|it| *it != "power").collect()
+}
+
+#[tokio::test]
+async fn a_service_has_one_row_until_its_parts_are_asked_for_or_fail() {
+    let mut cluster = site(2);
+    cluster.resources += "<group id='mail'>";
+    cluster.add("smtp", &parameter("smtp", "ip", "192.0.2.9"));
+    cluster.resources += "</group>";
+    cluster.run("smtp", 0);
+    let page = Site::new(cluster.readings());
+    let html = page.get("/").await;
+    assert_eq!(rows(&html), ["site", "mail"]);
+    assert_shows(row(&html, "site"), &["show 2 parts", "no check", "n2 runs"]);
+    assert!(row(&html, "mail").contains("192.0.2.9"));
+    assert!(html.find("Add a service…").unwrap() < html.find("<table").unwrap());
+    assert!(row(&html, "site").contains("href=\"/?parts=site#parts-of-site\""));
+
+    let html = page.get("/?parts=site").await;
+    assert_eq!(rows(&html), ["site", "files", "server", "mail"]);
+    assert!(row(&html, "site").contains("href=\"/#parts-of-site\">hide 2 parts"));
+    assert!(row(&html, "mail").contains("href=\"/?parts=mail&amp;parts=site#parts-of-mail\""));
+    assert_eq!(rows(&page.get("/?parts=mail&parts=site").await).len(), 5);
+    assert!(!page.get(&url::of("/", "parts", AWKWARD)).await.contains("<i>"));
+
+    // The page's own stream keeps the parts.
+    let stream = between(&html, "data-live=\"", "\"").replace("&amp;", "&");
+    let mut body = page.send(Request::get(stream).body(Body::empty()).unwrap()).await.into_body();
+    let mut update = String::new();
+    while !update.contains("id=\"summary\"") {
+        update += str::from_utf8(body.frame().await.unwrap().unwrap().data_ref().unwrap()).unwrap();
+    }
+    assert_eq!(rows(&update), ["site", "files", "server", "mail"]);
+
+    cluster.fail("server", 0, "No disk");
+    assert_eq!(rows(&Site::new(cluster.readings()).get("/").await), ["site", "server", "mail"]);
+}
+
+#[tokio::test]
+async fn unknown_readiness_differs_from_may_run_in_shape_and_word() {
+    let html = Site::new(site(2).readings()).get("/").await;
+    assert!(row(&html, "site").contains("#i-may") && !row(&html, "site").contains("unknown"));
+    let hosts = [("n2".into(), Report::default())].into();
+    let readiness = Arc::new(Readiness { hosts, ..Readiness::default() });
+    let html = Site::new(Readings { readiness, ..site(2).readings() }).get("/").await;
+    assert_shows(row(&html, "site"), &["n1 readiness unknown"]);
+    assert!(row(&html, "site").contains("#i-unchecked") && !row(&html, "site").contains("#i-may"));
+}
+
 fn disabled() -> Cluster {
     let meta = parameter("site", "target-role", "Stopped").replace("instance_", "meta_");
     Cluster { resources: site(0).resources.replace("</group>", &(meta + "</group>")), ..site(0) }
@@ -83,7 +135,7 @@ async fn the_state_of_a_resource_decides_its_one_main_action() {
     for (cluster, id, expected) in [
         (site(2), "site", "Move…"),
         (site(2), "power", "Change…"),
-        (failed, "site", "Clean up and retry…"),
+        (failed, "site", "Retry…"),
         (disabled(), "site", "Start…"),
         (restricted, "site", "Pin…"),
     ] {
@@ -91,6 +143,104 @@ async fn the_state_of_a_resource_decides_its_one_main_action() {
         let main = between(&html, "id=\"actions\"", "<details");
         assert_shows(main, &[expected]);
         assert_eq!(main.matches("…</").count() - main.matches("Working…").count(), 1, "{main}");
+    }
+}
+
+#[tokio::test]
+async fn each_verb_of_a_service_has_the_name_of_its_command() {
+    let mut failed = site(2);
+    failed.fail("server", 0, "No disk");
+    for (cluster, verb, label) in [
+        (disabled(), "start", "Start"),
+        (site(2), "stop", "Stop"),
+        (site(2), "restart", "Restart"),
+        (site(2), "relocate", "Move"),
+        (failed.clone(), "retry", "Retry"),
+    ] {
+        let page = Site::new(cluster.readings());
+        let html = page.get("/resource?id=site").await;
+        assert_shows(
+            between(&html, &format!("value=\"{verb}\""), "</form>"),
+            &[&format!("{label}…")],
+        );
+        let (status, html) = page.post("/plan", &[("verb", verb), ("subject", "site")]).await;
+        assert_eq!(status, StatusCode::OK, "{html}");
+        let command = format!("quorate service {} site", label.to_lowercase());
+        assert_shows(&html, &[&format!("{label} site"), &command]);
+    }
+    let part = Site::new(failed.readings()).get("/resource?id=server").await;
+    assert_eq!(field(between(&part, "value=\"retry\"", "</form>"), "subject"), "site");
+}
+
+#[tokio::test]
+async fn a_test_has_a_plan_shows_its_progress_and_can_be_cancelled() {
+    let mut page = Site::new(site(2).readings());
+    assert_shows(&page.get("/resource?id=site").await, &["Test…"]);
+    let (_, html) = page.post("/plan", &[("verb", "test"), ("subject", "site")]).await;
+    assert_shows(&html, &["move site to n1", "return site to n2", "quorate service test site"]);
+    let (id, mut snapshots) = (field(&html, "plan"), page.state.subscribe());
+    crate::plans::commit(&page.state, &page.caller, id, Duration::ZERO, None).await.unwrap();
+    snapshots.changed().await.unwrap();
+    let result = page.get(&url::of("/result", "plan", id)).await;
+    assert_shows(&result, &["The test of site is running.", "Cancel the test…"]);
+    assert!(!result.contains("Undo"));
+    for target in ["/", "/resource?id=site"] {
+        let html = page.get(target).await;
+        assert_eq!(field(between(&html, "value=\"cancel\"", "</form>"), "subject"), "test");
+    }
+    let (_, html) = page.post("/plan", &[("verb", "cancel"), ("subject", "test")]).await;
+    assert_shows(&html, &["Cancel the test", "site returns to n2."]);
+    page.caller = user("bob", Role::Read);
+    assert_shows(&page.get("/").await, &["Cancel the test… (needs the role operate)"]);
+}
+
+#[tokio::test]
+async fn the_form_passes_its_timeouts_and_statuses_on() {
+    let page = Site::new(Cluster::of(&["n1", "n2"]).readings());
+    let form = page.get("/edit?form=service").await;
+    assert_shows(&form, &["!PATH excludes"]);
+    let limits = [("start_timeout", "90s"), ("stop_timeout", "2min"), ("accept_status", "401")];
+    limits.iter().for_each(|(name, _)| assert_eq!(field(&form, name), ""));
+    let usual = [("form", "service"), ("id", "web"), ("units", "shop"), ("check", "http://:80/")];
+    let address = [("addresses", "192.0.2.9/24"), ("force", "1")];
+    let (_, html) = page.post("/plan", &[&usual[..], &address, &limits].concat()).await;
+    let proposal = crate::plans::proposal(&page.state, &page.caller, field(&html, "plan")).unwrap();
+    let [Op::Service { start_timeout, stop_timeout, accept_status, .. }] = &proposal.ops[..] else {
+        panic!("{:?}", proposal.ops);
+    };
+    assert_eq!(
+        [start_timeout, stop_timeout, accept_status].map(Option::as_deref),
+        limits.map(|it| Some(it.1))
+    );
+}
+
+#[tokio::test]
+async fn a_service_with_files_names_the_push_while_a_node_is_not_ready() {
+    let files = parameter("ready", "files", "/etc/site");
+    let operation = format!(
+        "<operations><op id='ready' name='readiness' interval='0'>{files}</op></operations>"
+    );
+    for (operation, verdict, is_named) in [
+        (&*operation, CheckResult::Fails, true),
+        (&*operation, CheckResult::Passed, false),
+        ("", CheckResult::Fails, false),
+    ] {
+        let mut cluster = site(2);
+        cluster.resources = cluster
+            .resources
+            .replace("</primitive></group>", &format!("{operation}</primitive></group>"));
+        let resources = [("server".into(), vec![verdict.note("/etc/site differs")])].into();
+        let report = Report {
+            at: Time::now().s(),
+            found: Host { resources, ..Host::default() },
+            ..Report::default()
+        };
+        let readiness =
+            Arc::new(Readiness { hosts: [("n3".into(), report)].into(), ..Readiness::default() });
+        let html =
+            Site::new(Readings { readiness, ..cluster.readings() }).get("/resource?id=site").await;
+        let sheet = between(&html, "id=\"readiness\"", "</section>");
+        assert_eq!(sheet.contains("quorate service push site"), is_named, "{sheet}");
     }
 }
 
@@ -200,6 +350,10 @@ async fn a_service_answers_only_by_its_check_and_shows_its_last_test() {
     let site = Site::new(cluster.readings());
     assert_shows(row(&site.get("/").await, "site"), &["tested 3 days ago", "n2 answers"]);
     assert_shows(&site.get("/resource?id=site").await, &["site answers on n2.", "tested 3 days"]);
+    assert!(!row(&site.get("/").await, "site").contains("no check"));
+    let mut silent = cluster.clone();
+    silent.history.pop();
+    assert_shows(row(&Site::new(silent.readings()).get("/").await, "site"), &["no answer"]);
     site.state.publish(Snapshot::new(Readings { source: Source::LastKnown, ..cluster.readings() }));
     assert_shows(row(&site.get("/").await, "site"), &["n2 ran"]);
 }
