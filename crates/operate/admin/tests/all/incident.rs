@@ -107,7 +107,7 @@ fn a_lost_node_is_reported_with_its_failover() {
         "  decided  start web on n2",
         "  away     web at least 3.5 s: n1 -> n2, counted from when the loss was detected",
         "  now      n1 is still away",
-        "  more     crm history transition n2:1",
+        "  more     crm history transition n2:1@2026-11-21T08:00:00Z",
     ] {
         assert!(
             report_text.iter().any(|actual| actual == line),
