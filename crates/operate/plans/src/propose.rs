@@ -246,6 +246,12 @@ pub fn propose(
         commands: ops.iter().map(|op| commands::command(op, &read, &secrets)).collect(),
     };
     let test = test.map(|it| it.fill(&mut plan, &secrets));
+    // The start of a service includes its check, so a monitor would add nothing.
+    let trial = adoption.is_some().then(|| {
+        let extra_s = ops.iter().map(|it| service::Parts::of_operation(it).extra_time_s()).max();
+        let timeout_s = Limits::default().timeout_s.saturating_add(extra_s.unwrap_or(0));
+        Limits { covers_monitors: false, timeout_s, ..Limits::default() }
+    });
     let mut read = read;
     [&mut read, &mut wanted].into_iter().for_each(cib::jobs::drop_other_status);
     Ok(Proposal {
@@ -259,8 +265,7 @@ pub fn propose(
         announced,
         placement: forecast.placement,
         affected,
-        // The start of a service includes its check, so a monitor would add nothing.
-        trial: adoption.is_some().then(|| Limits { covers_monitors: false, ..Limits::default() }),
+        trial,
         adoption,
         test,
     })
