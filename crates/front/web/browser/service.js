@@ -101,6 +101,16 @@ const STEPS = {
     await hasLayout('log');
   },
 
+  async logs(text, secret) {
+    await click('link', 'web');
+    await page.getByText('Other actions').click();
+    await click('link', 'Logs');
+    await shows('.events samp', text);
+    assert.ok(new Set(await page.locator('.events .where').allInnerTexts()).size > 1);
+    assert.ok(!(await page.content()).includes(secret));
+    await hasLayout('logs');
+  },
+
   async verbs() {
     await perform('Stop', 'disabled on all nodes');
     for (const verb of ['Start', 'Restart', 'Move']) await perform(verb, 'answers');

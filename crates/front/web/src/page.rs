@@ -22,6 +22,7 @@ mod layout;
 mod live;
 mod load;
 mod login;
+mod logs;
 mod node;
 mod now;
 mod pairs;
@@ -62,6 +63,7 @@ pub fn router(state: AppState) -> Router {
     views
         .route("/live", get(live::get))
         .route("/edit", get(forms::edit))
+        .route("/logs", get(logs::get))
         .route("/plan", post(forms::plan))
         .route("/commit", post(forms::commit))
         .route("/login", get(login::form).post(login::submit))

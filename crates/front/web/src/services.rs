@@ -6,4 +6,5 @@ pub mod changes;
 pub mod configuration;
 pub mod incidents;
 pub mod insight;
+pub mod logs;
 pub mod timeline;

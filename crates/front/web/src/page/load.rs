@@ -172,9 +172,7 @@ impl Loader<'_> {
             changes: &changes,
             is_restricted,
             test_step: test.filter(|it| it.resource == id).map(|it| it.summary()),
-            has_files: cib
-                .and_then(|cib| Parts::of(cib, id))
-                .is_some_and(|it| !it.files.is_empty()),
+            parts: cib.and_then(|cib| Parts::of(cib, id)).unwrap_or_default(),
         };
         let is_denied = real
             .is_some_and(|real| !::plans::may_operate(&plans::Request(state, caller), &real, id));

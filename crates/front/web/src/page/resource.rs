@@ -4,6 +4,7 @@ mod actions;
 
 use agents::exit_status::split_last_lines;
 use maud::{Markup, html};
+use plans::service::Parts;
 use scheduler::explain::{NodeView, ResourceReport, Term};
 use scheduler::score;
 use status::problems::Subject;
@@ -39,8 +40,8 @@ pub struct Extras<'a> {
     pub is_restricted: bool,
     /// The step of its failover test, while one runs.
     pub test_step: Option<String>,
-    /// Whether it is a service that declares files.
-    pub has_files: bool,
+    /// Empty unless it is a service.
+    pub parts: Parts,
 }
 
 pub fn view(context: Context<'_>, resource: &Resource, extras: &Extras<'_>) -> View {
@@ -51,7 +52,11 @@ pub fn view(context: Context<'_>, resource: &Resource, extras: &Extras<'_>) -> V
         };
         let sheets = [
             sheet("placement", "Placement", placement(context, resource, &extras.report)),
-            sheet("readiness", "Readiness", readiness(context, resource, extras.has_files)),
+            sheet(
+                "readiness",
+                "Readiness",
+                readiness(context, resource, !extras.parts.files.is_empty()),
+            ),
             sheet("operations", "Operations", operations(context, resource, extras.operations)),
             sheet("related", "Dependencies", related(context, resource, extras.constraints)),
             sheet("parameters", "Parameters", parameters(resource)),

@@ -34,6 +34,10 @@ pub fn resource(id: &str) -> String {
     of("/resource", "id", id)
 }
 
+pub fn logs(id: &str) -> String {
+    of("/logs", "id", id)
+}
+
 pub fn node(name: &str) -> String {
     of("/node", "name", name)
 }

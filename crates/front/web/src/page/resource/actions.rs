@@ -11,6 +11,7 @@ use crate::page::action::{Action, Verb};
 use crate::page::build::{Form, service};
 use crate::page::widgets::{Context, Weight, link_button};
 use crate::page::{headline, url};
+use crate::services::logs;
 
 enum Target {
     /// The plan of an action, with more form fields.
@@ -120,6 +121,10 @@ fn offers(context: Context<'_>, resource: &Resource, extras: &Extras<'_>) -> Vec
         all.push(offer(Verb::Unmanage, "Unmanage", "Leaves it as it is, even if it fails."));
     }
     all.push(offer(Verb::Delete, "Delete", "Stops it, and removes it from the cluster."));
+    if !extras.parts.units.is_empty() && context.role >= logs::ROLE && !extras.is_restricted {
+        let target = Target::View(url::logs(id));
+        all.push(Offer::new(target, "Logs", "Shows what its units have logged on all nodes."));
+    }
     let events = Target::View(url::of("/events", "resource", id));
     all.push(Offer::new(events, "Events", "Lists its starts, stops and failures."));
     all

@@ -244,6 +244,31 @@ async fn a_service_with_files_names_the_push_while_a_node_is_not_ready() {
     }
 }
 
+#[tokio::test]
+async fn logs_need_the_role_operate_and_no_acls() {
+    let mut cluster = site(2);
+    let unit = "<primitive id='unit' class='systemd' type='shop'/></group>";
+    cluster.resources = cluster.resources.replace("</group>", unit);
+    let mut restricted = cluster.clone();
+    restricted.options = "<nvpair id='acl' name='enable-acl' value='true'/>".into();
+    restricted.acls = "<acl_role id='all'><acl_permission id='p' kind='write' xpath='/cib'/>\
+        </acl_role><acl_target id='ann'><role id='all'/></acl_target>"
+        .into();
+    // The tests' CIB is a file, so a request that is allowed finds no node to ask.
+    for (cluster, role, expected) in [
+        (&cluster, Role::Operate, StatusCode::SERVICE_UNAVAILABLE),
+        (&cluster, Role::Read, StatusCode::FORBIDDEN),
+        (&restricted, Role::Administer, StatusCode::FORBIDDEN),
+        (&site(2), Role::Operate, StatusCode::NOT_FOUND),
+    ] {
+        let mut page = Site::new(cluster.readings());
+        page.caller = user("ann", role);
+        assert_eq!(page.try_get("/logs?id=site").await.0, expected);
+        let is_offered = page.get("/resource?id=site").await.contains("/logs?id=site");
+        assert_eq!(is_offered, expected == StatusCode::SERVICE_UNAVAILABLE);
+    }
+}
+
 /// Plans a form with force, because the tests' agent is not installed, and commits it.
 async fn commit(site: &Site, fields: &[(&str, &str)]) {
     let (status, html) = site.post("/plan", &[fields, &[("force", "1")]].concat()).await;
