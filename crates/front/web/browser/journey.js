@@ -162,7 +162,7 @@ async function failAndUndo(tab) {
   await tab.step('the overview has the reason, as text', async () => {
     await tab.click('link', 'Now');
     await tab.shows('#headline', 'You need to act');
-    await tab.shows('h1', 'web-server');
+    await tab.shows('h1', 'web cannot start');
     await tab.shows('#headline .quote', `Configuration file ${MISSING_FILE} not found`);
     assert.match(await page.title(), /^✕/);
   });

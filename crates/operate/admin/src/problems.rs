@@ -26,6 +26,9 @@ const DAEMONS: [(&str, &str); 5] = [
     ("pacemaker-controld", "crmd"),
 ];
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long before and after a double run the journal is searched for a fencing that explains it.
+const FENCING_BEFORE_MS: i64 = 3_600_000;
+const FENCING_AFTER_MS: i64 = 60_000;
 
 /// Reads the cluster state and lists its problems.
 ///
@@ -161,7 +164,21 @@ fn ran_twice() -> Vec<incident::RanTwice> {
     if events::Journal::local().read(&filter).is_ok_and(|it| incident::ran_twice(&it).is_empty()) {
         return Vec::new();
     }
-    incident::ran_twice(&timeline::read(&Filter::default()).unwrap_or_default().events)
+    let read = |filter| incident::ran_twice(&timeline::read(&filter).unwrap_or_default().events);
+    let open = read(filter);
+    // Whether a fencing has missed its target shows in the other events of that time. A double run
+    // stays open for long, so reading all later ones would make each status slow.
+    let times = || open.iter().map(|it| it.at.ms());
+    let Some((first, last)) = times().min().zip(times().max()) else { return open };
+    let (since, until) =
+        (events::At(first - FENCING_BEFORE_MS), events::At(last + FENCING_AFTER_MS));
+    let explained = read(Filter { since: Some(since), until: Some(until), ..Filter::default() });
+    let explain = |it: &incident::RanTwice| {
+        let same =
+            explained.iter().find(|other| (&other.resource, other.at) == (&it.resource, it.at));
+        same.unwrap_or(it).clone()
+    };
+    open.iter().map(explain).collect()
 }
 
 fn check_daemons(observed: &mut Observed) {

@@ -9,6 +9,7 @@ mod tests;
 
 use admin::review::Force;
 use status::jobs::Job;
+use status::last_test::{TestResult, TestedNodes};
 use status::model::ResourceRole;
 use xml::Element;
 
@@ -72,7 +73,16 @@ impl Preview {
         let left_out =
             route.left_out.iter().map(|it| format!("{} is left out. {}", it.node, it.why));
         let (mut warnings, mut away_s) = (Vec::from_iter(left_out), None);
-        let (cib, readiness) = (&snapshot.cib, host.readiness(true));
+        let (cib, readiness) = (&snapshot.cib, host.readiness(true).without_failed_tests());
+        let here = &snapshot.model.status.seen_from;
+        let tested = cib.find_id(id).map(TestedNodes::of).unwrap_or_default();
+        let is_unasked = route.others.contains(here) && check_of(snapshot, id).is_ok();
+        if is_unasked && tested.get(here) == Some(TestResult::Failed) {
+            let why =
+                "Its last test has failed, and it cannot ask its own check as a client would.";
+            return Err(cannot(&Finding::new(here, why))
+                .with_help("Connect to another node, or run the command."));
+        }
         let is_promotable = snapshot.model.resource(id).is_some_and(|it| it.promotable);
         let role = is_promotable.then_some(ResourceRole::Promoted);
         for node in &route.others {

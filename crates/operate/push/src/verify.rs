@@ -105,17 +105,11 @@ impl Units {
 
     pub fn reload(&self, service: &Service) -> Result<()> {
         self.with_reload.iter().try_for_each(|unit| {
-            let since = format!("--since=@{}", status::model::Time::now().s());
-            systemctl(&["reload", "--", unit]).map(drop).map_err(|_| {
-                let log = Program::new("journalctl").args([
-                    "--quiet",
-                    "--output=cat",
-                    &since,
-                    "--unit",
-                    unit,
-                ]);
-                let log = log.text(SYSTEMCTL_TIMEOUT).unwrap_or_default();
-                format!("`systemctl reload {unit}` has failed{}", quote(service, &log))
+            agents::unit::reload(unit, SYSTEMCTL_TIMEOUT).map_err(|why| {
+                format!(
+                    "`systemctl reload {unit}` has failed{}",
+                    quote(service, &why.replace("; log: ", "\n"))
+                )
             })
         })
     }

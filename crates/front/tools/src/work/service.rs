@@ -4,6 +4,7 @@ mod change;
 mod downtime;
 mod list;
 mod logs;
+mod proposals;
 mod push;
 mod reload;
 mod report;
@@ -98,7 +99,7 @@ pub fn command() -> Command {
     cli::command("service", "make a service highly available, and test its failover")
         .before_help("A service is an ordinary group of resources, so `crm` and `quorate export` work on it.")
         .subcommands([
-            changing("add", "ask every node, start the service, and undo all if that fails", &parts()),
+            changing("add", "ask every node, start the service, and undo all if that fails", &parts()).arg(proposals::option()),
             changing("set", "replace the named parts; an empty value removes one", &parts()),
             cli::command("list", "show the services and their parts").arg(cli::json()),
             changing("start", "start a stopped service", &force("continue although it would not start, or another service would stop")),

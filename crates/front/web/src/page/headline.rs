@@ -96,7 +96,7 @@ pub fn block(context: Context<'_>, problem: &Problem, changes: &[Change], port: 
         _ => None,
     };
     let mut rows: Vec<(&str, Markup)> = Vec::new();
-    let away = some_of(problem.away.iter().map(|id| resource_link(id)));
+    let away = some_of(problem.services_down.iter().map(|id| resource_link(id)));
     match (problem.away.is_empty(), problem.since) {
         // They may run in another partition.
         (false, _) if !context.model.status.live => rows.push(("Not running here", away)),
@@ -179,7 +179,10 @@ fn buttons(context: Context<'_>, problem: &Problem, port: u16) -> Markup {
         (Kind::NoFenceDevice, _) => {
             context.edit_button(&Form::Agents.url(&[("q", "stonith:")]), "Add a fence device")
         }
-        (_, Subject::Resource(id)) => more(url::resource(id), id),
+        (_, Subject::Resource(id)) => {
+            let id = problem.service.as_ref().unwrap_or(id);
+            more(url::resource(id), id)
+        }
         (_, Subject::Node(node) | Subject::Link { peer: node, .. }) => more(url::node(node), node),
         (_, Subject::Cluster) if !context.is_down() => {
             context.edit_button("/edit", "Change the configuration")
@@ -191,7 +194,7 @@ fn buttons(context: Context<'_>, problem: &Problem, port: u16) -> Markup {
 /// One row for each problem.
 pub fn list(context: Context<'_>, problems: &[Problem]) -> Markup {
     let target = |problem: &Problem| match &problem.typed.1 {
-        Subject::Resource(id) => Some(url::resource(id)),
+        Subject::Resource(id) => Some(url::resource(problem.service.as_ref().unwrap_or(id))),
         Subject::Node(node) | Subject::Link { peer: node, .. } => Some(url::node(node)),
         Subject::Cluster | Subject::Daemon(_) => None,
     };

@@ -106,6 +106,7 @@ fn head(context: Context<'_>, resource: &Resource, title: &str, extras: &Extras<
     let model = context.model;
     let problem = model.problems.iter().find(|it| {
         matches!(&it.typed.1, Subject::Resource(id) if *id == resource.id)
+            || it.service.as_ref() == Some(&resource.id)
             || it.away.contains(&resource.id)
             || !model.status.live
     });

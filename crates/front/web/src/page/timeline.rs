@@ -94,7 +94,7 @@ pub fn incident(
 }
 
 fn downtime(incident: &Incident) -> String {
-    let longest = incident.services.iter().max_by_key(|it| it.down_s.map(ms));
+    let longest = incident.by_service.iter().max_by_key(|it| it.down_s.map(ms));
     match longest.map(|it| (&it.resource, it.length())) {
         Some((id, Some(length))) => format!("{id} was down for {length}."),
         Some((id, None)) => format!("{id} has not run since."),
@@ -138,7 +138,7 @@ fn lanes(incident: &Incident, events: &[Event]) -> Markup {
     };
     html! {
         @if !incident.away_s.is_empty() {
-            div.lanes { @for it in incident.services.iter().take(LANES_MAX) { (lane(it)) } }
+            div.lanes { @for it in incident.by_service.iter().take(LANES_MAX) { (lane(it)) } }
         }
     }
 }

@@ -85,6 +85,11 @@ impl Incidents {
     /// Reads the journals again, unless the event is routine.
     pub fn note(&self, event: &Event) {
         let matters = match &event.data {
+            // A rule, a ticket or a node's health stops a service without any failure.
+            EventData::Decision { ran, .. } if ran.iter().any(|it| it.cause.is_some()) => {
+                *self.failed.lock().unwrap_or_else(PoisonError::into_inner) = Some(Instant::now());
+                true
+            }
             EventData::Action { result: ActionResult::Ok, .. }
             | EventData::Decision { .. }
             | EventData::Settled { .. } => {

@@ -15,12 +15,8 @@ use crate::units::{has_input_ending, paths_in};
 const PATHS_MAX: usize = 12;
 const EXCLUSIONS_MAX: usize = 12;
 
-/// The entries of `/etc` that describe the host or the cluster.
-const OF_HOST: &str = "NetworkManager adjtime booth corosync crypttab default/corosync \
-    default/pacemaker default/sbd fstab group gshadow hostid hostname hosts iscsi krb5.keytab \
-    localtime lvm machine-id mailname mtab multipath netplan network nvme pacemaker passwd quorate \
-    resolv.conf shadow ssh sudoers sudoers.d sysconfig/corosync sysconfig/network-scripts \
-    sysconfig/pacemaker sysconfig/sbd systemd/network";
+/// The entries of `/etc` that a push may copy, but that usually describe the host.
+const OF_HOST: &str = "NetworkManager adjtime iscsi localtime mailname mtab multipath nvme resolv.conf ssh sudoers sudoers.d";
 /// The folders of `/etc` to which many packages add files. So are those that end with `.d`.
 const SHARED: &str = "X11 alternatives apparmor apt avahi cron.daily cron.hourly cron.monthly \
     cron.weekly dbus-1 default dhcp dpkg emacs fail2ban firewalld init insserv ld.so.conf logcheck \
@@ -48,7 +44,8 @@ fn is_in(list: &str, name: &str) -> bool {
 fn is_own(path: &Path, mount: Option<&str>) -> bool {
     [path, &resolved(path)].into_iter().any(|path| {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
-        OF_HOST.split(' ').any(|it| path.starts_with(Path::new("/etc").join(it)))
+        push::protected::reason(path).is_some()
+            || OF_HOST.split(' ').any(|it| path.starts_with(Path::new("/etc").join(it)))
             || GENERATED.iter().any(|it| name.contains(it))
             || !is_below(path, &["/etc", "/opt", "/usr", "/lib"])
             || is_below(path, mount.as_slice())

@@ -70,7 +70,10 @@ impl Work<'_> {
                 return Err(failed(format!("{name} is not a group; see `quorate service list`")));
             }
             (old, false) => {
-                let new = parts(self.parsed, Parts::default()).parsed()?;
+                let mut new = parts(self.parsed, Parts::default()).parsed()?;
+                if self.host.0.is_local() {
+                    new = super::proposals::offer(self.parsed, &self.console, new, old.as_ref());
+                }
                 if let Some(old) = old.filter(|it| *it != new) {
                     let old = admin::secrets::of(&[&cib]).redact(&options(&old));
                     return Err(failed(format!(
@@ -80,12 +83,7 @@ impl Work<'_> {
                 new
             }
         };
-        let extra_s = new.extra_time_s();
-        let mut proposal = self.propose(new.operation(name))?;
-        proposal
-            .trial
-            .iter_mut()
-            .for_each(|it| it.timeout_s = it.timeout_s.saturating_add(extra_s));
+        let proposal = self.propose(new.operation(name))?;
         if !proposal.changes_configuration() {
             self.console.line("Nothing to change.");
             self.show_state(&ClusterSnapshot::new(cib, None, &Default::default()));

@@ -6,9 +6,8 @@ use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
 use agents::builtin::Endpoint;
-use base::secrets::is_mask_of;
 use member::{Answer, Cluster, Question};
-use plans::ClusterSnapshot;
+pub(super) use plans::service_test::check_of;
 
 const INTERVAL: Duration = Duration::from_millis(50);
 /// The bounds for one request. A lost one must end soon, and a slow application must not count as down.
@@ -19,25 +18,6 @@ const LIMIT_MAX: Duration = Duration::from_secs(4);
 const GRACE: Duration = Duration::from_secs(5);
 
 pub(super) type Check = BTreeMap<String, String>;
-
-/// The parameters of the service's check, or why no other node can use one.
-pub(super) fn check_of(snapshot: &ClusterSnapshot, id: &str) -> Result<Check, String> {
-    let mut checks = snapshot.services().filter(|it| it.is_health_check());
-    let check = checks.find(|it| it.group.as_deref() == Some(id)).ok_or("it has no check")?;
-    let mut parameters = check.parameters.clone();
-    // The model masks a token in the URL.
-    let stored = snapshot.cib.at(&["configuration", "resources"]).into_iter();
-    let stored = stored.filter_map(|it| it.find_id(&check.id)).flat_map(xml::Element::descendants);
-    for (name, real) in stored.filter_map(|it| it.get("name").zip(it.get("value"))) {
-        if let Some(shown) = parameters.get_mut(name).filter(|it| is_mask_of(it, real)) {
-            real.clone_into(shown);
-        }
-    }
-    match Endpoint::of(&parameters.iter().collect()) {
-        Ok(Some(it)) if it.is_shared() => Ok(parameters),
-        _ => Err("its check works only on the active node".into()),
-    }
-}
 
 pub(super) enum Measured {
     Downtime(Duration),
