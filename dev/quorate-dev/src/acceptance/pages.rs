@@ -15,6 +15,7 @@ macro_rules! page {
 /// The name and text of each page with examples, that is, commands shown with their output.
 const PAGES: &[(&str, &str)] = &[
     ("README.md", include_str!("../../../../README.md")),
+    page!("services.md"),
     page!("changes.md"),
     page!("troubleshooting.md"),
     page!("explain.md"),
@@ -64,6 +65,7 @@ const TESTED: &[(&str, &str, Tested)] = &[
     ("README.md", "quorate cluster", Tested::By("tests/machines/first-cluster")),
     ("first-cluster.md", "quorate service", Tested::By("tests/machines/service")),
     ("first-cluster.md", "", Tested::By("tests/machines/first-cluster")),
+    ("services.md", "quorate service", Tested::By("tests/machines/service-verbs")),
     ("explain.md", "quorate", Tested::By("crates/quorate/tests/all/insight.rs")),
     ("changes.md", "crm configure", Tested::Here(conflict)),
     ("changes.md", "crm --plan resource move", Tested::Here(without_estimate)),

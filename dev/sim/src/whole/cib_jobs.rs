@@ -1,4 +1,4 @@
-//! Runs the jobs that the CIB stores: the trial, the deletion, the move, the turn, and those of a service.
+//! Runs the jobs that the CIB stores: the trial, the deletion, the move, the turn, the push, and those of a service.
 //!
 //! A `terminal` begins a job and performs its steps. The worker on each node performs those that
 //! stay undone. The `rules` see each step.
@@ -8,6 +8,7 @@ mod command;
 mod drain;
 mod peace;
 mod plan;
+mod push;
 mod revert;
 #[cfg(test)]
 mod rule_tests;
@@ -21,6 +22,7 @@ use std::collections::BTreeMap;
 
 use pacemaker::pacemakerd::core::Input;
 use plans::jobs::Step;
+use plans::jobs::push::{self as push_job, Participant};
 use plans::jobs::turns::DecidingHost;
 use plans::jobs::unit_tasks::Action;
 use plans::service::group_of;
@@ -48,16 +50,20 @@ use super::watch::Watch;
 const TIMEOUT_S: u32 = 90;
 /// Lower seeds have found faults, and more kinds of commands would change their runs.
 const FIRST_SEED_WITH_SERVICES: u64 = 60_000;
+const FIRST_SEED_WITH_PUSHES: u64 = 179_900_000_000_000;
 
 /// The jobs' part of `quorate-worker`. Each `systemctl` command succeeds at once.
 struct Worker {
     watch: Watch,
     decider: Decider,
+    participant: Participant,
 }
 
 #[derive(Default)]
 pub(super) struct CibJobs {
-    draws_services: bool,
+    /// How many of the kinds of commands in `draw` the run has.
+    kinds: i32,
+    pushes: push::Pushes,
     terminals: Vec<Terminal>,
     workers: BTreeMap<usize, Worker>,
     /// How often each node has been reset.
@@ -77,7 +83,12 @@ fn turn_of(cib: &Element) -> Option<Turn> {
 
 impl CibJobs {
     pub fn for_seed(seed: u64) -> CibJobs {
-        CibJobs { draws_services: seed >= FIRST_SEED_WITH_SERVICES, ..CibJobs::default() }
+        let kinds = match seed {
+            FIRST_SEED_WITH_PUSHES.. => 20,
+            FIRST_SEED_WITH_SERVICES.. => 16,
+            _ => 12,
+        };
+        CibJobs { kinds, ..CibJobs::default() }
     }
 
     fn start(&mut self, cluster: &Cluster, at: usize, command: Command) {
@@ -131,19 +142,37 @@ impl CibJobs {
         }
         let (here, now) = (self.here(cluster, at), cluster.now());
         let decider = Decider::new(Responsibility::StepsAndTasks);
-        let new = || Worker { watch: Watch::new(cluster, at), decider };
-        let Worker { watch, decider } = self.workers.entry(at).or_insert_with(new);
+        let new = || Worker {
+            watch: Watch::new(cluster, at),
+            decider,
+            participant: Participant::default(),
+        };
+        let Worker { watch, decider, participant } = self.workers.entry(at).or_insert_with(new);
         if watch.reply(cluster) == Some(true) {
             self.steps += 1;
             cluster.found.reach(Rare::JobTakenOver, true);
         }
         cluster.machines[at].ages.clone_from(&watch.ages);
-        if !cluster.hosts[at].document().is_some_and(has_any) {
+        let has_job = cluster.hosts[at].document().is_some_and(has_any);
+        if !has_job && self.pushes.saved(at).is_none() {
             self.workers.remove(&at);
             return;
         }
         let Some(snapshot) = watch.update(cluster) else { return };
-        self.rules.check_progress(cluster, at, snapshot);
+        if has_job {
+            self.rules.check_progress(cluster, at, snapshot);
+        }
+        match participant.next(now, snapshot, &here.node, self.pushes.saved(at)) {
+            Some(push_job::Work::Run(task)) => {
+                cluster.log(format_args!("{} performs {task:?}", here.node));
+                participant.handle_task_start(task);
+                participant.handle_task_end(now, self.pushes.perform(at, task));
+            }
+            Some(push_job::Work::Report(cib)) => {
+                return watch.perform(cluster, Step::Change(Vec::new(), cib));
+            }
+            None => {}
+        }
         let mut work = decider.next(now, snapshot, &here);
         if let Some(worker::jobs::Work::RunTask(task)) = work {
             self.last_task = Some((task.action, cluster.runs(at, service::ADDED_UNIT)));
@@ -170,8 +199,7 @@ impl Driver for CibJobs {
         let banned = Some(node).filter(|_| cluster.mix.nodes > 1 && random.random_bool(0.3));
         let work =
             pick(random, &[Work::Succeeds, Work::Reboots, Work::Reboots, Work::Fails, Work::Hangs]);
-        let kinds = if self.draws_services { 16 } else { 12 };
-        let command = match random.random_range(0..kinds) {
+        let command = match random.random_range(0..self.kinds) {
             0..4 => Command::Apply(Change { is_broken: random.random(), banned }),
             4 | 5 => Command::Move(node),
             6 => Command::Drain(node),
@@ -185,7 +213,8 @@ impl Driver for CibJobs {
                     (None, is_broken) => Command::AddService { is_broken },
                 }
             }
-            13.. => Command::TestService,
+            13..16 => Command::TestService,
+            16.. => Command::Push { is_broken: random.random() },
             _ => {
                 cluster.log("the terminals are lost");
                 return self.terminals.clear();
@@ -243,6 +272,7 @@ impl Driver for CibJobs {
             _ => {}
         }
         let commands = self.terminals.iter().map(|it| format!("command {} still runs", it.pid));
-        commands.chain(has_any(cib).then(|| "a job is left".into())).collect()
+        let pushes = self.pushes.left_over(|at| has_joined(cluster, at));
+        commands.chain(pushes).chain(has_any(cib).then(|| "a job is left".into())).collect()
     }
 }

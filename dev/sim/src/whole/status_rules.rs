@@ -269,9 +269,8 @@ impl StatusRules {
             if hosts.len() < 2 {
                 continue;
             }
-            // Without Pacemaker on one of them, the status can only warn. Nor does it list promotions.
-            let is_known =
-                hosts.iter().all(|at| has_joined(cluster, *at)) && goal != Goal::Promoted;
+            // Without Pacemaker on one of them, the status can only warn.
+            let is_known = hosts.iter().all(|at| has_joined(cluster, *at));
             for at in Vec::from_iter(ring.iter().copied().filter(|at| cluster.responds(*at))) {
                 cluster.found.applies(Rule::StatusUntrue, true);
                 let warns = |it: &Problem| match it.kind {

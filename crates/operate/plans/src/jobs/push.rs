@@ -21,7 +21,7 @@ use crate::error::{Error, ErrorKind, Result};
 pub use participant::{Participant, Work};
 
 /// The limit for one node's step, without its ready command. It also covers a failover.
-const STEP_S: u32 = 600;
+const STEP_S: u32 = 300;
 
 /// A random number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

@@ -20,6 +20,9 @@ pub(super) enum Command {
     },
     RemoveService,
     TestService,
+    Push {
+        is_broken: bool,
+    },
     Drain(usize),
     Maintain(Work),
     /// Of the node that has the turn.

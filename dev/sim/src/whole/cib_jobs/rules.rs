@@ -8,6 +8,7 @@ use plans::ClusterSnapshot;
 use plans::jobs::Step;
 use plans::jobs::deletion::Deletion;
 use plans::jobs::failover_test::FailoverTest;
+use plans::jobs::push::Push;
 use plans::jobs::relocation::Relocation;
 use plans::jobs::unit_tasks::UnitTasks;
 use status::jobs::Job;
@@ -90,7 +91,8 @@ fn summaries(cib: &Element) -> Vec<String> {
     let test = FailoverTest::of(cib).expect("the test is readable").map(|it| it.summary());
     let tasks = UnitTasks::of(cib).expect("the tasks are readable").map(|it| it.summary());
     let deletion = Deletion::of(cib).expect("the deletion is readable").map(|it| it.summary());
-    all.into_iter().chain([test, tasks, deletion]).flatten().collect()
+    let push = Push::of(cib).expect("the push is readable").map(|it| it.summary());
+    all.into_iter().chain([test, tasks, deletion, push]).flatten().collect()
 }
 
 impl Rules {

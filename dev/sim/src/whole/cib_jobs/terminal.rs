@@ -5,6 +5,7 @@ use plans::ClusterSnapshot;
 use plans::jobs::Step;
 use plans::jobs::deletion::Deletion;
 use plans::jobs::failover_test::FailoverTest;
+use plans::jobs::push::Push;
 use plans::jobs::relocation::Relocation;
 use plans::jobs::trial::{Limits, Trial};
 use plans::jobs::turns::{self, Answer, DecidingHost, Request};
@@ -139,6 +140,9 @@ impl Command {
             Command::AddService { is_broken } => cib = service::add(snapshot, is_broken, OWNER)?,
             Command::RemoveService => cib = service::remove(snapshot, OWNER)?,
             Command::TestService => cib = service::begin_test(snapshot, OWNER)?,
+            Command::Push { is_broken } => {
+                cib = super::push::begin(snapshot, pid, is_broken, OWNER)?
+            }
             Command::Drain(at) => return ask(format!("n{}", at + 1)),
             Command::Maintain(_) => return ask(here.node.clone()),
             Command::Undrain => cib = turns::undrain(snapshot, &turn_of(&cib)?.node, false).ok()?,
@@ -174,6 +178,7 @@ impl Command {
             (Command::RemoveService, _) => {
                 Deletion::of(cib).ok().flatten().map(|it| it.next(snapshot))
             }
+            (Command::Push { .. }, _) => Push::of(cib).ok().flatten().map(|it| it.next(snapshot)),
             (Command::TestService, _) => service::follow_test(snapshot),
             (Command::Maintain(work), Some(turn)) if turn.holder == *holder => {
                 let has_ended = work != Work::Hangs

@@ -209,3 +209,44 @@ fn long_jobs_survive_each_interruption() {
         JOBS.into_iter().for_each(|job| interrupt_each_step(mix, job));
     }
 }
+
+/// Cuts the power of the nodes `off` after a step of a push on three nodes. A good push has nine.
+fn interrupt_push(is_broken: bool, step: usize, off: &[usize]) {
+    let case = format!("broken: {is_broken}, step {step}, without {off:?}");
+    println!("{case}");
+    let mut run = Run::scripted(Mix::plain(3), CibJobs::default());
+    run.driver.start(&run.cluster, 0, Command::Push { is_broken });
+    run_until_step(&mut run, step);
+    if off.len() == 3 {
+        run.wait_for(|run| run.cluster.hosts.iter().all(|it| !it.has_unsynced_data()));
+    }
+    run.inject(Fault::Change, Duration::ZERO);
+    off.iter().for_each(|at| run.inject(Fault::PowerCut(*at), seconds(20)));
+    assert_eq!(run.end(), None, "{case}");
+    let pushes = &run.driver.pushes;
+    let has_new_files = |at: usize| pushes.files.get(&at).is_some_and(|it| it.version.is_some());
+    let is_kept = (0..3).any(has_new_files);
+    assert!(!is_kept || !is_broken && !pushes.activated.is_empty(), "{case}");
+    for at in 0..3 {
+        // A node that is lost before it has confirmed the files is left out.
+        assert!(has_new_files(at) == is_kept || off.contains(&at), "n{}: {case}", at + 1);
+    }
+    assert!(is_kept || is_broken || off.len() == 3, "{case}");
+}
+
+#[test]
+fn a_push_ends_although_its_node_loses_power() {
+    [false, true].into_iter().for_each(|is_broken| interrupt_push(is_broken, 3, &[0]));
+}
+
+#[test]
+#[ignore = "long"]
+fn long_a_push_survives_a_power_cut_after_each_step() {
+    for (is_broken, steps) in [(false, 9), (true, 8)] {
+        for step in 1..=steps {
+            [&[0][..], &[1], &[2], &[0, 1, 2]]
+                .iter()
+                .for_each(|off| interrupt_push(is_broken, step, off));
+        }
+    }
+}

@@ -21,7 +21,7 @@ const REFERENCE: &str = include_str!("../../../../../docs/commands.md");
 /// The commands without `--plan`. They change no resource, node or vote of a running cluster. A name
 /// includes its subcommands.
 const WITHOUT_PLAN: &str = "demo, install, uninstall, cluster create, cluster code, service list, \
-    witness, import, status, incident, timeline, alert list, alert test, explain, whatif, survive, \
+    service logs, witness, import, status, incident, timeline, alert list, alert test, explain, whatif, survive, \
     changes, export, web, token list, lock, kv, events";
 
 #[derive(Clone, Debug)]
@@ -38,7 +38,9 @@ pub(super) enum Command {
     },
     CancelDrain,
     ReloadService,
+    PushService,
     TestService(&'static str),
+    CancelTest(&'static str),
     OnAllNodes(node_jobs::Command),
     SetWitness(bool),
     AddDevice,
@@ -106,6 +108,8 @@ fn operation(name: &str, configuration: &Configuration) -> Vec<Command> {
         "configure" | "apply" => (None, json!({ "text": ban })),
         "delete" => (None, json!({ "objects": [resource] })),
         "service" => return vec![service(UNIT)],
+        "test" => return vec![Command::TestService(resource)],
+        "cancel" => return vec![Command::CancelTest(resource)],
         "undo" => return [operation("ban", configuration), vec![Command::Undo]].concat(),
         _ => panic!("the operation {name} needs a case here"),
     };
@@ -167,7 +171,9 @@ fn terminal(name: &str, configuration: &Configuration) -> Vec<Case> {
     let disable_fencing = json!({ "op": "set", "name": "stonith-enabled", "value": "false" });
     let keeps_last_node = configuration.text.contains("resource-discovery=exclusive");
     vec![match name {
-        "apply" | "drain" | "undrain" | "undo" | "move" | "service add" => return Vec::new(),
+        "apply" | "drain" | "undrain" | "undo" | "move" | "service add" | "service start"
+        | "service stop" | "service restart" | "service move" | "service retry"
+        | "service test" => return Vec::new(),
         "maintain" => {
             let reboot = Case::of("maintain --reboot", [Maintain { reboots: true }]);
             return vec![case(Maintain { reboots: false }), reboot];
@@ -178,7 +184,7 @@ fn terminal(name: &str, configuration: &Configuration) -> Vec<Case> {
             case(Plan(Op::Delete { objects: vec![SERVICE.into()] })).after([service(UNIT)])
         }
         "service reload" => case(ReloadService).after([service(UNIT)]),
-        "service test" => case(TestService(resource)),
+        "service push" => case(PushService).after([service(UNIT)]),
         "doctor" => return vec![job(Token), Case::of("a new link", [OnAllNodes(Link)])],
         "alert add webhook" | "alert add mail" => case(Edit(add_alert)),
         "alert remove" => case(Edit(remove_alert)).after([Edit(add_alert)]),

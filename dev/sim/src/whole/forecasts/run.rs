@@ -319,6 +319,8 @@ impl Run {
             Command::Maintain { reboots } => self.maintain(*reboots),
             Command::CancelDrain => self.cancel_drain(),
             Command::ReloadService => self.reload_service(),
+            Command::PushService => self.push_service(),
+            Command::CancelTest(id) => self.cancel_test(id),
             Command::TestService(id) => self.test_service(id),
             Command::OnAllNodes(command) => self.on_all_nodes(*command),
             Command::SetWitness(is_wanted) => self.set_witness(*is_wanted),

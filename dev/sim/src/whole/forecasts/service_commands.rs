@@ -3,13 +3,14 @@
 use std::collections::BTreeSet;
 
 use ::admin::review::Force;
-use plans::jobs::Step;
 use plans::jobs::failover_test::{FailoverTest, Route, Stage, active_node};
+use plans::jobs::push::{self, Participant, Push, PushId, Target, Work};
 use plans::jobs::unit_tasks::{Action, Task, UnitTasks};
+use plans::jobs::{Cancellation, Step};
 use plans::{ClusterSnapshot, Op};
 use status::jobs::Job;
 use status::last_test::TestResult;
-use status::model::ResourceRole;
+use status::model::{NodeState, ResourceRole};
 
 use super::commands::{SERVICE, UNIT};
 use super::run::{Checked, Plan, Run};
@@ -40,6 +41,67 @@ impl Run {
         let task = UnitTasks::due(cib, &node).ok_or("the node has no task")?;
         let reported = UnitTasks::report(cib, &Task { result: Some(Ok(())), ..task });
         self.write(reported);
+        self.finish(|_| false)?;
+        self.compare(&Plan::default())
+    }
+
+    /// The plan of a push has no action of the cluster. Each node's task succeeds at once.
+    pub fn push_service(&mut self) -> Checked {
+        let snapshot = self.site.snapshot().unwrap();
+        if !snapshot.can_decide() {
+            return self.refuse();
+        }
+        let online = snapshot.model.nodes.iter().filter(|it| it.state == NodeState::Online);
+        let nodes = Vec::from_iter(online.map(|it| it.name.clone()));
+        let targets = nodes.iter().map(|it| Target::new(it, true)).collect();
+        let mut cib = snapshot.cib.clone();
+        Push::new(snapshot, PushId(1), SERVICE, targets, 0).store_as(
+            &mut cib,
+            "root",
+            snapshot.now,
+        );
+        self.begin();
+        self.write(cib);
+        let mut has_succeeded = false;
+        self.site.wait_for(|site| {
+            let Some(snapshot) = site.snapshot() else { return false };
+            let Some(job) = Push::of(&snapshot.cib).unwrap() else { return true };
+            has_succeeded = job.stage == push::Stage::Keeping;
+            let report = nodes.iter().find_map(|node| {
+                let (mut participant, now) = (Participant::default(), base::Time::ZERO);
+                let Work::Run(task) = participant.next(now, snapshot, node, None)? else {
+                    return None;
+                };
+                participant.handle_task_start(task);
+                participant.handle_task_end(now, Ok(None));
+                let Work::Report(cib) = participant.next(now, snapshot, node, None)? else {
+                    return None;
+                };
+                Some(Step::Change(Vec::new(), cib))
+            });
+            let step = report.unwrap_or_else(|| job.next(snapshot));
+            site.watch.perform(&mut site.cluster, step);
+            false
+        });
+        has_succeeded.then_some(()).ok_or("the push has not succeeded")?;
+        self.finish(|_| false)?;
+        self.compare(&Plan::default())
+    }
+
+    /// A test that is cancelled before its first move leaves every resource alone.
+    pub fn cancel_test(&mut self, id: &str) -> Checked {
+        let snapshot = self.site.snapshot().unwrap();
+        let begun =
+            Route::of(snapshot, id).and_then(|it| FailoverTest::begin(snapshot, &it, "root", 120));
+        let Ok(cib) = begun else { return self.refuse() };
+        self.begin();
+        self.write(cib);
+        let cancellation =
+            Cancellation::of(self.site.snapshot().unwrap(), FailoverTest::NAME, false);
+        let Ok(Cancellation { step: Step::Change(_, cib), .. }) = cancellation else {
+            return Err("the test cannot be cancelled".into());
+        };
+        self.write(cib);
         self.finish(|_| false)?;
         self.compare(&Plan::default())
     }

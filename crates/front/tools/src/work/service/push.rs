@@ -340,7 +340,7 @@ impl Work<'_> {
                 let unconfirmed = sentence(
                     &off,
                     format!(
-                        "{off} went offline with the new files, and keeps them only after a return within 10 minutes."
+                        "{off} went offline with the new files, and keeps them only after a return within 5 minutes."
                     ),
                 );
                 let warnings = Vec::from_iter(remarks.chain(unconfirmed));
