@@ -2,6 +2,7 @@
 //! into the same model as the API.
 
 mod readiness;
+mod row;
 mod screen;
 mod services;
 
@@ -25,7 +26,7 @@ use status::readings::Readings;
 use crate::output::{self, Fail, print_error};
 use services::Selection;
 
-pub(crate) use screen::resource_row;
+pub(crate) use row::resource_row;
 
 /// The exit statuses of monitoring plugins.
 const OK: i32 = 0;

@@ -26,6 +26,8 @@ pub struct Announced {
     actions: BTreeSet<ExecutedAction>,
     /// Those of `actions` that the cluster would perform without the command, too.
     unrelated: BTreeSet<ExecutedAction>,
+    /// The stops of copies that ran outside the cluster. A copy may also have ended by itself.
+    optional: BTreeSet<ExecutedAction>,
     fenced: BTreeSet<String>,
 }
 
@@ -65,7 +67,7 @@ impl Announced {
         fenced: impl IntoIterator<Item = String>,
     ) -> Announced {
         let (actions, fenced) = (compared(actions), fenced.into_iter().collect());
-        Announced { actions, unrelated: BTreeSet::new(), fenced }
+        Announced { actions, fenced, ..Announced::default() }
     }
 
     /// `anyway` is what the cluster was about to do before the command.
@@ -74,11 +76,22 @@ impl Announced {
         Announced { unrelated: compared(anyway), ..self }
     }
 
+    /// Also announces that the cluster stops these resources on these nodes, if they run there.
+    #[must_use]
+    pub(crate) fn with_stops<'a>(
+        self,
+        copies: impl Iterator<Item = (&'a str, &'a str)>,
+    ) -> Announced {
+        let optional = copies.filter_map(|(resource, node)| action(resource, "stop", node));
+        Announced { optional: optional.collect(), ..self }
+    }
+
     /// The actions of both plans.
     #[must_use]
     pub fn and(mut self, other: Announced) -> Announced {
         self.actions.extend(other.actions);
         self.unrelated.extend(other.unrelated);
+        self.optional.extend(other.optional);
         self.fenced.extend(other.fenced);
         self
     }
@@ -125,7 +138,9 @@ impl Announced {
                         } else if done.is_some() || *interval_s > 0.0 {
                             found.differences.push(text);
                         }
-                    } else if let Some(new) = done.as_ref().filter(|it| !self.actions.contains(it))
+                    } else if let Some(new) = done
+                        .as_ref()
+                        .filter(|it| !self.actions.contains(it) && !self.optional.contains(it))
                     {
                         found.differences.extend(step(new).map(|it| format!("not planned: {it}")));
                     }

@@ -23,7 +23,8 @@ use xml::Element;
 use crate::error::{Error, ErrorKind, Result};
 use crate::jobs::relocation::Relocation;
 use crate::service::{self, Adoption, Parts};
-use crate::service_test::Preview;
+use crate::service_test::{PlanMove, Preview};
+use crate::store::job_snapshot;
 use base::secrets::{HIDDEN, has_mask, is_mask_of};
 use status::secrets::Secrets;
 
@@ -48,22 +49,7 @@ pub(crate) struct Draft<'a> {
     pub goals: Vec<Op>,
     pub adoption: Option<Adoption>,
     pub test: Option<Preview>,
-}
-
-/// The state `cib` for an operation that stores a job, which ACLs do not provide for.
-pub(crate) fn job_snapshot(
-    host: &dyn Host,
-    real: &Element,
-    cib: Element,
-    secrets: &Secrets,
-) -> Result<ClusterSnapshot> {
-    if host.restricted(real).is_some() {
-        let detail = "This operation is not available under access-control roles.";
-        return Err(
-            Error::new(ErrorKind::Denied, detail).with_help("Run its command on a node instead.")
-        );
-    }
-    Ok(ClusterSnapshot::at(&host.node(), host.now(), cib, host.voters(), secrets))
+    pub plan_move: PlanMove,
 }
 
 fn refused(why: impl ToString) -> Error {
@@ -280,12 +266,12 @@ impl Draft<'_> {
             Op::Service { name, .. } => self.service(name, Parts::of_operation(op)),
             Op::Test { resource: name } | Op::Cancel { job: name } => {
                 let snapshot = job_snapshot(self.host, self.real, self.cib.clone(), self.secrets)?;
-                let preview = if matches!(op, Op::Test { .. }) {
-                    Preview::of_test
-                } else {
-                    Preview::of_cancel
-                };
-                self.test = Some(preview(self.host, &snapshot, name, self.force)?);
+                self.test = Some(match op {
+                    Op::Test { .. } => {
+                        Preview::of_test(self.host, &snapshot, name, self.force, self.plan_move)?
+                    }
+                    _ => Preview::of_cancel(self.host, &snapshot, name, self.force)?,
+                });
                 Ok(())
             }
             Op::Undo { change } => {

@@ -16,7 +16,7 @@ use super::draft::Draft;
 use crate::error::{Error, ErrorKind, Result};
 use crate::jobs::trial::Limits;
 use crate::service::{self, Adoption};
-use crate::service_test::Order;
+use crate::service_test::{Moved, Order};
 use status::secrets::Secrets;
 
 const LIFETIME_MS: i64 = 600_000;
@@ -155,6 +155,11 @@ pub fn propose(
         goals,
         adoption,
         test: None,
+        plan_move: |host, cib, op| {
+            let Proposal { plan, placement, stopped, .. } =
+                propose(host, cib, vec![op], Force::No, &|| false)?;
+            Ok(Moved { plan, placement, stopped })
+        },
     };
     for (index, op) in ops.iter().enumerate() {
         if is_cancelled() {
@@ -207,7 +212,7 @@ pub fn propose(
         .try_for_each(|it| it.require_start(&summary.not_running, &forecast.end.state))?;
     refusal::require_none(&harms, force)?;
     warnings.extend(harms.iter().map(forecast::harm::Harm::reason));
-    let announced = summary.announced();
+    let announced = summary.announced().with_stops(adoption.iter().flat_map(Adoption::copies));
     let affected = affected::resources((&read, &wanted), &forecast.end, None);
     if ops.iter().any(|op| matches!(op, Op::Apply { .. })) {
         found.extend(crate::warnings::untested(&forecast.end.state, &objects));

@@ -25,7 +25,7 @@ pub use parts::{Mount, Parts, files_in, group_of};
 use self::parts::Kind;
 use crate::error::{Error, ErrorKind, Result};
 use crate::jobs::relocation::Relocation;
-use crate::jobs::unit_tasks::Task;
+use crate::jobs::unit_tasks::{Action, Task};
 use crate::store::require_permission;
 use crate::{ClusterSnapshot, Host, NotRunning};
 
@@ -39,6 +39,12 @@ pub struct Adoption {
 }
 
 impl Adoption {
+    /// Each new resource with each node on which a unit runs outside the cluster.
+    pub(crate) fn copies(&self) -> impl Iterator<Item = (&str, &str)> {
+        let nodes = self.tasks.iter().filter(|it| it.action == Action::Restore);
+        nodes.flat_map(|task| self.added.iter().map(|id| (id.as_str(), task.node.as_str())))
+    }
+
     /// The cluster would stop a unit that runs now, and no trial would bring it back.
     pub(crate) fn require_start(&self, stopped: &[NotRunning], end: &ClusterState) -> Result<()> {
         let is_enabled = |id: &str| end.find_resource(id).is_some_and(|it| !end.is_disabled(it));

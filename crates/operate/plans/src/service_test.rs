@@ -8,6 +8,7 @@ mod guide;
 mod tests;
 
 use admin::review::Force;
+use scheduler::whatif::Placement;
 use status::jobs::Job;
 use status::last_test::{TestResult, TestedNodes};
 use status::model::ResourceRole;
@@ -18,8 +19,8 @@ pub use guide::{Guide, NodeNote, TestReport, check_of};
 use crate::error::{Error, ErrorKind, Result};
 use crate::jobs::failover_test::{FailoverTest, Finding, Route};
 use crate::jobs::{Cancellation, Step, Watch};
-use crate::store::store;
-use crate::{ChangeNumber, ClusterSnapshot, Host, Op, Plan, arrivals, propose, refusal};
+use crate::store::{job_snapshot, store};
+use crate::{ChangeNumber, ClusterSnapshot, Host, Op, Plan, arrivals, refusal};
 
 /// How long each move may take.
 const TIMEOUT_S: u32 = 600;
@@ -45,6 +46,16 @@ pub(crate) struct Preview {
     away_s: Option<f64>,
 }
 
+/// What the plan of one move of a test says.
+pub(crate) struct Moved {
+    pub plan: Plan,
+    pub placement: Placement,
+    pub stopped: Vec<String>,
+}
+
+/// Plans a move in this CIB, without force.
+pub(crate) type PlanMove = fn(&dyn Host, &Element, Op) -> Result<Moved>;
+
 fn refused(why: String) -> Error {
     Error::new(ErrorKind::Refused, why)
 }
@@ -56,6 +67,7 @@ impl Preview {
         snapshot: &ClusterSnapshot,
         name: &str,
         force: Force,
+        plan_move: PlanMove,
     ) -> Result<Preview> {
         let route = Route::of(snapshot, name)?;
         let id = &route.resource;
@@ -87,7 +99,7 @@ impl Preview {
         let role = is_promotable.then_some(ResourceRole::Promoted);
         for node in &route.others {
             let op = Op::Move { resource: id.clone(), to: Some(node.clone()), role, until: None };
-            let moved = propose(host, cib, vec![op], Force::No, &|| false)?;
+            let moved = plan_move(host, cib, op)?;
             let stopped = moved.stopped.iter().map(|it| format!("{it} would stop."));
             if let Some(why) = moved.plan.unmet.iter().cloned().chain(stopped).next() {
                 return Err(cannot(&Finding::new(node, why)));
@@ -201,8 +213,7 @@ impl Order {
         force: Force,
     ) -> Result<Option<ChangeNumber>> {
         let attempt = |real: &Element| {
-            let snapshot =
-                crate::draft::job_snapshot(host, real, real.clone(), &host.secrets(&[real]))?;
+            let snapshot = job_snapshot(host, real, real.clone(), &host.secrets(&[real]))?;
             store(host, real, (real, &self.wanted(host, &snapshot, force)?))
         };
         let mut result = attempt(real);

@@ -3,8 +3,10 @@
 use admin::change::{self, CibStore, CommitError, PatchError};
 use admin::source::Source;
 use cib::{CibVersion, ResultCode};
+use status::secrets::Secrets;
 use xml::Element;
 
+use crate::ClusterSnapshot;
 use crate::error::{Error, ErrorKind, Result};
 use crate::{ChangeNumber, Host, configure};
 
@@ -106,4 +108,20 @@ impl CibStore for Store {
         self.written = Some(CibVersion { epoch: self.read.epoch + 1, num_updates: 0, ..self.read });
         Ok(())
     }
+}
+
+/// The state `cib` for an operation that stores a job, which ACLs do not provide for.
+pub(crate) fn job_snapshot(
+    host: &dyn Host,
+    real: &Element,
+    cib: Element,
+    secrets: &Secrets,
+) -> Result<ClusterSnapshot> {
+    if host.restricted(real).is_some() {
+        let detail = "This operation is not available under access-control roles.";
+        return Err(
+            Error::new(ErrorKind::Denied, detail).with_help("Run its command on a node instead.")
+        );
+    }
+    Ok(ClusterSnapshot::at(&host.node(), host.now(), cib, host.voters(), secrets))
 }

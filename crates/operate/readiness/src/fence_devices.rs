@@ -260,7 +260,7 @@ impl<'a> Question<'a> {
                     || target.is_some() && matches!(ran.ended, Ended::Exited(EXIT_OFF));
                 let left = limit.checked_sub(began.elapsed() + RETRY_PAUSE);
                 let Some(left) = left.filter(|_| !has_answered) else { break };
-                std::thread::sleep(RETRY_PAUSE);
+                wait::until_true(RETRY_PAUSE, RETRY_PAUSE, || false);
                 match run(&command, left, fencer)? {
                     // An attempt that was cut short says nothing about the cause.
                     Finished { ended: Ended::TimedOut, .. } => break,

@@ -7,6 +7,7 @@
 
 mod axis;
 mod cause;
+mod finding;
 mod missed;
 mod partitions;
 mod remaining;

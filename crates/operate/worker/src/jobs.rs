@@ -12,11 +12,12 @@ use std::sync::mpsc::{self, Receiver, TryRecvError};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use admin::readiness::Scope;
 use admin::source::CibLocation;
 use pacemaker_client::account::DAEMON_USER;
 use plans::jobs::Watch;
 use plans::jobs::turns::DecidingHost;
-use plans::jobs::unit_tasks::Task;
+use plans::jobs::unit_tasks::{Action, Task, UnitTasks};
 use plans::{Error, ErrorKind};
 use qb::mainloop::now;
 
@@ -134,8 +135,15 @@ impl JobRunner {
         let (cib, on_end) = (watch.snapshot.cib.clone(), self.on_task_end.clone());
         let (sender, result) = mpsc::channel();
         let run = move || {
+            let result = task.run(&cib);
+            // Once the job has ended, the status would show a report that still has the unit enabled.
+            let done = Task { result: Some(Ok(())), ..task };
+            let is_last = UnitTasks::due(&UnitTasks::report(&cib, &done), &done.node).is_none();
+            if done.action == Action::Disable && is_last {
+                admin::readiness::refresh(&CibLocation::local(), Scope::Hosts);
+            }
             // The receiver is dropped only with the worker.
-            let _ = sender.send(task.run(&cib));
+            let _ = sender.send(result);
             on_end();
         };
         match thread::Builder::new().name("systemctl".into()).spawn(run) {

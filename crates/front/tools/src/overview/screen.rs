@@ -3,18 +3,17 @@
 use admin::leftovers::Leftover;
 use base::text::{escape_line, shell_word};
 use status::incident::{Incident, span};
-use status::last_test::{LastTest, TestResult};
 use status::model::{Level, Model, Node, Resource, ResourceRole, ResourceState, Time};
 use status::problems::{self, Problem};
 use status::readings::Readings;
 
 use super::readiness;
+use super::row::resource_row;
 use super::services::{self, Selection};
 
 /// Limits that keep the overview short. A service with parts always has its line.
 const PROBLEMS_MAX: usize = 3;
 const RESOURCES_MAX: usize = 15;
-const NODES_NAMED_MAX: usize = 4;
 /// An older incident is not shown.
 const RECENT_MS: i64 = 86_400_000;
 
@@ -201,10 +200,10 @@ impl Screen<'_> {
             return String::new();
         }
         let mut all = services::listed(self.model);
-        let others = all.iter().filter(|it| !services::has_parts(it)).count();
+        let others = all.iter().filter(|it| !it.has_parts()).count();
         let omitted = others.saturating_sub(RESOURCES_MAX);
         if omitted > 0 {
-            all.sort_by_key(|it| (!services::has_parts(it), is_healthy(it)));
+            all.sort_by_key(|it| (!it.has_parts(), is_healthy(it)));
             all.truncate(all.len() - omitted);
         }
         let mut rows = Vec::new();
@@ -248,41 +247,6 @@ fn node_row(node: &Node) -> [String; 3] {
     ];
     let flags = flags.into_iter().filter(|(is_set, _)| *is_set).map(|(_, word)| word);
     [node.name.clone(), node.state.word().into(), Vec::from_iter(flags).join(", ")]
-}
-
-pub(crate) fn resource_row(resource: &Resource) -> [String; 3] {
-    let state = match (resource.state, resource.wanted) {
-        (ResourceState::Stopped, ResourceRole::Stopped) => "disabled",
-        _ if !resource.managed => "unmanaged",
-        _ if resource.answers == Some(true) => "answers",
-        (ResourceState::Degraded, _)
-            if resource.answers == Some(false) && resource.instances.len() == 1 =>
-        {
-            "no answer"
-        }
-        (state, _) => state.word(),
-    };
-    let mut instances = Vec::from_iter(&resource.instances);
-    instances.sort_by_key(|it| it.role != ResourceRole::Promoted);
-    let named = instances.iter().take(NODES_NAMED_MAX).map(|it| match it.role {
-        ResourceRole::Promoted => format!("{} (promoted)", it.node),
-        _ => it.node.clone(),
-    });
-    let more = instances.len().checked_sub(NODES_NAMED_MAX).filter(|more| *more > 0);
-    let nodes = named.chain(more.map(|more| format!("and {more} more")));
-    let rest = Vec::from_iter(nodes).join(", ")
-        + &readiness::summary(resource)
-        + &resource.last_test.map(last_test).unwrap_or_default();
-    [resource.id.clone(), state.into(), rest.trim_start().into()]
-}
-
-fn last_test(LastTest { at, result }: LastTest) -> String {
-    let verb = match result {
-        TestResult::Passed => "tested",
-        TestResult::Incomplete => "partly tested",
-        TestResult::Failed => "failed its test",
-    };
-    format!("  {verb} {} ago", span((Time::now().ms() - at.ms()).max(0)))
 }
 
 /// One line for each row, with aligned columns.

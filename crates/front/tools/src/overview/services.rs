@@ -1,20 +1,15 @@
 //! Selects the services and parts that `quorate status` shows.
 
-use status::model::{Level, Model, Resource, ResourceKind, ResourceRole, ResourceState};
+use status::model::{Level, Model, Resource, ResourceRole, ResourceState};
 use status::problems::{Problem, Subject, names};
 
-use super::screen::resource_row;
-
-/// A group at the top of the configuration, whose members are its parts.
-pub(super) fn has_parts(resource: &Resource) -> bool {
-    resource.kind == ResourceKind::Group && resource.parent.is_none()
-}
+use super::row::resource_row;
 
 /// The resources that have a line of their own in the overview.
 pub(super) fn listed(model: &Model) -> Vec<&Resource> {
     let is_listed = |it: &&Resource| match it.group.as_deref().and_then(|id| model.resource(id)) {
-        Some(group) if has_parts(group) => false,
-        _ if has_parts(it) => parts(model, it).any(|part| !part.fence_device),
+        Some(group) if group.has_parts() => false,
+        _ if it.has_parts() => parts(model, it).any(|part| !part.fence_device),
         _ => has_own_state(it) && !it.fence_device,
     };
     model.resources.iter().filter(is_listed).collect()
@@ -32,7 +27,7 @@ fn parts<'a>(model: &'a Model, service: &'a Resource) -> impl Iterator<Item = &'
 /// The line of a service. A group is down although its address still runs.
 pub(super) fn row(model: &Model, service: &Resource) -> [String; 3] {
     let [name, state, rest] = resource_row(service);
-    let is_down = has_parts(service)
+    let is_down = service.has_parts()
         && state == ResourceState::Degraded.word()
         && model.problems.iter().any(|it| it.services_down.contains(&service.id));
     [name, if is_down { "down".into() } else { state }, rest]
@@ -52,7 +47,7 @@ pub(super) fn notable_parts(model: &Model, service: &Resource) -> Vec<[String; 3
         };
         Some(indented(row))
     };
-    parts(model, service).filter(|_| has_parts(service)).filter_map(row).collect()
+    parts(model, service).filter(|_| service.has_parts()).filter_map(row).collect()
 }
 
 pub(super) fn indented([name, state, rest]: [String; 3]) -> [String; 3] {

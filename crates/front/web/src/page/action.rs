@@ -1,7 +1,6 @@
 //! The actions that buttons request, such as stopping a resource. An action is submitted as form
 //! fields, and converted to the operations of a plan.
 
-use super::build::service;
 use crate::auth::Role;
 use crate::error::{Error, Result};
 use crate::model::{ChangeNumber, Model, Op, Resource, ResourceRole};
@@ -96,7 +95,7 @@ impl Action {
     /// the one of its service, because a cleanup covers the whole group.
     pub fn retry(model: &Model, resource: &Resource) -> (Action, &'static str) {
         let group = resource.group.as_ref().and_then(|id| model.resource(id));
-        match Some(group.unwrap_or(resource)).filter(|it| service::applies_to(it)) {
+        match Some(group.unwrap_or(resource)).filter(|it| it.has_parts()) {
             Some(service) => (Action::new(Verb::Retry, &service.id), "Retry"),
             None => (Action::new(Verb::Cleanup, &resource.id), "Clean up and retry"),
         }

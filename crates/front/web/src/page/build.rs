@@ -58,7 +58,7 @@ pub fn links(context: Context<'_>, resource: Option<&str>, current: Option<Form>
     };
     let is_primitive = resource.kind == ResourceKind::Primitive;
     let forms = [
-        service::applies_to(resource).then_some((Some(Form::Service), "Service")),
+        resource.has_parts().then_some((Some(Form::Service), "Service")),
         Some((None, if resource.agent.is_some() { "Parameters" } else { "As text" })),
         Some((
             Some(Form::Settings),

@@ -10,7 +10,6 @@ use scheduler::score;
 use status::problems::Subject;
 use xml::Element;
 
-use super::build::service;
 use super::layout::{Tab, View, is_outage};
 use super::widgets::{
     Context, Icon, error_box, last_lines, last_test, node_link, quote, readiness_table,
@@ -132,10 +131,10 @@ fn head(context: Context<'_>, resource: &Resource, title: &str, extras: &Extras<
                     p { "A failover test is running. " (step) }
                 } @else if let Some(test) = resource.last_test {
                     p.soft { "Failover: " (last_test(context, test)) ", on " (time::full(test.at)) "." }
-                } @else if service::applies_to(resource) {
+                } @else if resource.has_parts() {
                     p.soft { "Failover: not tested yet." }
                 }
-                @if service::applies_to(resource) {
+                @if resource.has_parts() {
                     p.soft { code { "quorate service logs " (resource.id) } " shows what its units have logged." }
                 }
                 @if let Some(description) = &resource.description { p.soft { (description) } }

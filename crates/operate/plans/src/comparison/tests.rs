@@ -85,3 +85,14 @@ fn an_action_that_was_due_before_the_command_is_not_its_own() {
     assert_eq!(found.failures, [""; 0]);
     assert_eq!(found.differences, ["The start of slow failed on n3: no key."]);
 }
+
+#[test]
+fn the_stop_of_a_copy_outside_the_cluster_may_happen_or_not() {
+    let plan = announced(&["start web n1"]).with_stops([("web", "n2")].into_iter());
+    let differences = |done: &[&str]| {
+        plan.compare(&Timeline { events: events(done), unreachable: Vec::new() }).differences
+    };
+    assert!(differences(&["stop web n2", "start web n1"]).is_empty());
+    assert!(differences(&["start web n1"]).is_empty());
+    assert_eq!(differences(&["stop web n3", "start web n1"]), ["not planned: stop web on n3"]);
+}

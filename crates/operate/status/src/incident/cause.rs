@@ -4,45 +4,18 @@
 use std::collections::BTreeMap;
 
 use events::{Cause, Event, EventData, NodeState};
-use serde::Serialize;
-use utoipa::ToSchema;
 
 use super::axis::{last_alive_on_axis, ms};
+pub use super::finding::{CauseKind, IncidentCause};
+pub(super) use super::finding::{Placed, SLACK_MS, quote};
 use super::missed::Fencings;
-use super::{span, time_of_day};
-use crate::words;
+use super::span;
 
-/// How far the times of one moment may differ: the token rests on an idle ring, the last sign of
-/// life is synced once a second, and clocks differ.
-pub(super) const SLACK_MS: i64 = 3000;
 /// A node may have run this long after its last sign of life.
 const SYNC_MS: i64 = 1000;
 /// A node's trouble this long before its end may belong to that end.
 const RECENT_MS: i64 = 60_000;
 const ENGINE: &str = "corosync";
-
-words! {
-    /// `halted`: the host stopped at once. A power cut, a crash and a freeze that never ended leave
-    /// the same records. `frozen`: the engine stood still, and continued. `network`: the node ran,
-    /// but was cut off. `decided`: the scheduler had a member fenced. `fencing_missed`: the node went
-    /// down when another was fenced. The kinds from `attribute` on say why a healthy resource was
-    /// stopped on the node.
-    CauseKind { Unknown = "unknown", Halted = "halted", Frozen = "frozen", Network = "network",
-        EngineEnded = "engine_ended", Unresponsive = "unresponsive",
-        Decided = "decided", FencingMissed = "fencing_missed", Attribute = "attribute",
-        Date = "date", Health = "health", Ticket = "ticket", MoveEnded = "move_ended",
-        FailuresExpired = "failures_expired", }
-}
-
-#[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
-pub struct IncidentCause {
-    pub node: String,
-    pub kind: CauseKind,
-    /// One sentence, without a final period.
-    pub text: String,
-    /// The records that show it, each after its time of day.
-    pub evidence: Vec<String>,
-}
 
 /// The loss of a node, as the others saw it.
 #[derive(Clone, Copy)]
@@ -53,9 +26,6 @@ pub(super) struct Loss {
     /// The event, which identifies a node that continued.
     pub id: events::EventId,
 }
-
-/// An event with its time on the axis.
-pub(super) type Placed<'a> = (i64, &'a Event);
 
 #[derive(Default)]
 pub(super) struct Evidence<'a> {
@@ -87,20 +57,6 @@ pub(super) fn of_interruption(
         ),
     };
     IncidentCause { node: node.into(), kind, text, evidence: Vec::new() }
-}
-
-pub(super) fn quote(event: &Event) -> String {
-    match event.data {
-        EventData::UncleanStart { last_alive, .. } => format!(
-            "{} Last sign of life on the disk of {}; no shutdown followed.",
-            time_of_day(last_alive.0),
-            event.node
-        ),
-        EventData::EngineExit { says: Some(ref says), .. } => {
-            format!("{} {} {says}", time_of_day(event.at.0), event.text)
-        }
-        _ => format!("{} {}", time_of_day(event.at.0), event.text),
-    }
 }
 
 fn cause(node: &str, kind: CauseKind, text: String, records: &[Placed<'_>]) -> IncidentCause {

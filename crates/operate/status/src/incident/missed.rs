@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use events::{Clock, Event, EventData, FencingResult, NodeState};
 
 use super::axis::last_alive_on_axis;
-use super::cause::{CauseKind, IncidentCause, Placed, SLACK_MS, quote};
+use super::finding::{CauseKind, IncidentCause, Placed, SLACK_MS, quote};
 
 /// A device acts within this time after the request, and its agent replies within it.
 const DEVICE_MS: i64 = 60_000;

@@ -288,6 +288,11 @@ pub struct Resource {
 }
 
 impl Resource {
+    /// Whether it is a group at the top of the configuration: a service whose members are its parts.
+    pub fn has_parts(&self) -> bool {
+        self.kind == ResourceKind::Group && self.parent.is_none()
+    }
+
     pub fn is_health_check(&self) -> bool {
         self.members.is_empty() && self.agent.as_deref() == Some("ocf:quorate:HealthCheck")
     }

@@ -50,7 +50,8 @@ pub(super) fn offer(
     }
     console.section("Proposed checks for each node", lines);
     let may_ask = !parsed.has("yes") && !parsed.has("plan") && std::io::stdin().is_terminal();
-    if !is_accepted && !(may_ask && confirm("Take these proposals?").is_ok()) {
+    let is_taken = is_accepted || may_ask && confirm("Take these proposals?").is_ok();
+    if !is_taken {
         console.line(&format!("They are not taken. --{ACCEPT} takes them, and so does `quorate service set` with these options."));
         return parts;
     }

@@ -18,7 +18,7 @@ pub fn can_change(model: &Model, resource: &Resource) -> bool {
     let parent = resource.parent.as_ref().and_then(|id| model.resource(id));
     resource.kind == ResourceKind::Primitive
         && !resource.fence_device
-        && parent.is_none_or(|it| it.kind == ResourceKind::Group && it.parent.is_none())
+        && parent.is_none_or(|it| it.has_parts())
 }
 
 pub(super) fn hint(input: &Input<'_>) -> String {

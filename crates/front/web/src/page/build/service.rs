@@ -6,19 +6,14 @@ use xml::Element;
 
 use super::{Form, Input};
 use crate::error::{Error, Result};
-use crate::model::{Op, Resource, ResourceKind};
+use crate::model::{Op, Resource};
 use crate::page::layout::View;
-
-/// Whether the form can change the resource.
-pub fn applies_to(resource: &Resource) -> bool {
-    resource.kind == ResourceKind::Group && resource.parent.is_none()
-}
 
 /// The name and the group of the service; `None` for a new one.
 fn edited<'a>(input: &Input<'a>) -> Result<Option<(&'a str, &'a Element)>> {
     let Some(id) = input.fields.get("resource") else { return Ok(None) };
     let group = input.resource(id)?;
-    match input.context.model.resource(id).is_some_and(applies_to) {
+    match input.context.model.resource(id).is_some_and(Resource::has_parts) {
         true => Ok(Some((id, group))),
         false => Err(Error::invalid("resource", format!("{id} is not a group, or is cloned."))
             .with_help("Open it, and choose Change.")),

@@ -8,7 +8,7 @@ use xml::Element;
 use super::Extras;
 use crate::model::{Resource, ResourceKind, ResourceRole};
 use crate::page::action::{Action, Verb};
-use crate::page::build::{Form, service};
+use crate::page::build::Form;
 use crate::page::widgets::{Context, Weight, link_button};
 use crate::page::{headline, url};
 use crate::services::logs;
@@ -95,7 +95,7 @@ fn offers(context: Context<'_>, resource: &Resource, extras: &Extras<'_>) -> Vec
         _ => [relocate, pin],
     };
     all.extend(early);
-    let form = match service::applies_to(resource) && !extras.is_restricted {
+    let form = match resource.has_parts() && !extras.is_restricted {
         true => Form::Service.url(&[("resource", id)]),
         false => url::of("/edit", "resource", id),
     };
