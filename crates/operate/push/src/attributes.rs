@@ -41,7 +41,7 @@ impl Account {
 
     /// Its number on this node.
     pub fn id(&self) -> io::Result<u32> {
-        let missing = |kind, name| io::Error::other(format!("this node has no {kind} {name}"));
+        let missing = |kind, name| io::Error::other(format!("there is no {kind} {name}"));
         match self {
             Account::User(name) => {
                 Ok(User::from_name(name)?.ok_or_else(|| missing("user", name))?.uid.as_raw())

@@ -23,6 +23,7 @@ const COMMAND_TIMEOUT: Duration = Duration::from_secs(20);
 /// What a node needs to know about the service.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Service {
+    pub name: String,
     pub(crate) scope: Scope,
     pub ready_command: Option<String>,
     pub command_timeout: Duration,
@@ -58,6 +59,7 @@ impl Service {
         let files = Some(FileSet::new(&parts.files)).filter(|it| !it.paths.is_empty())?;
         let units = parts.units.iter().map(|it| unit_name(it));
         Some(Service {
+            name: name.into(),
             scope: Scope { files, mounts: mounts.collect() },
             ready_command: parts.ready_command,
             command_timeout: timeout_ms
@@ -82,6 +84,8 @@ impl Service {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Manifest {
     pub service: Service,
+    /// Above that of every earlier push that one of the nodes knows.
+    pub serial: u64,
     pub(crate) tree: Tree,
 }
 
@@ -98,7 +102,7 @@ impl Manifest {
                 "{} does not exist; create it, or remove it from --files",
                 top.display()
             )),
-            None => Ok(Manifest { service, tree }),
+            None => Ok(Manifest { service, serial: 0, tree }),
         }
     }
 

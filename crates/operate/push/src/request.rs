@@ -22,21 +22,24 @@ pub enum Upload {
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum Request {
-    Begin,
+    /// The answer is the node's [serial number](Store::serial) for this service.
+    Begin { service: String },
     /// `bytes` is in Base64.
-    Piece {
-        of: Upload,
-        offset: u64,
-        bytes: String,
-    },
+    Piece { of: Upload, offset: u64, bytes: String },
     /// The answer is an [`Offer`].
     Compare,
+    /// The files are equal already, so they count as those of the latest push.
+    Confirm,
     /// There will be no job.
     Discard,
 }
 
-/// `Some` for [`Request::Compare`].
-pub type Reply = Result<Option<Offer>>;
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub enum Reply {
+    Done,
+    Serial(u64),
+    Offer(Offer),
+}
 
 /// What a node would change, and what it needs for that.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -57,20 +60,26 @@ impl Request {
         })
     }
 
-    pub(crate) fn perform(&self, store: &Store, id: PushId) -> Reply {
+    pub(crate) fn perform(&self, store: &Store, id: PushId) -> Result<Reply> {
         match self {
             _ if store.saved().is_some() => {
                 Err("it has not finished an earlier push; see `journalctl -u pacemaker` there"
                     .into())
             }
-            Request::Begin => store.create(id).map(|()| None),
+            Request::Begin { service } => {
+                store.create(id).map(|()| Reply::Serial(store.serial(service)))
+            }
+            Request::Confirm => {
+                let Manifest { service, serial, .. } = store.read_json(id, Item::Manifest)?;
+                store.set_serial(&service.name, serial.saturating_sub(1)).map(|()| Reply::Done)
+            }
             Request::Piece { of, offset, bytes } => {
                 let item = if *of == Upload::Manifest { Item::Manifest } else { Item::NewContents };
                 let bytes = BASE64_STANDARD.decode(bytes).map_err(|it| it.to_string())?;
-                store.write_at(id, item, *offset, &bytes).map(|()| None)
+                store.write_at(id, item, *offset, &bytes).map(|()| Reply::Done)
             }
-            Request::Compare => compare(store, id).map(Some),
-            Request::Discard => store.delete(id).map(|()| None),
+            Request::Compare => compare(store, id).map(Reply::Offer),
+            Request::Discard => store.delete(id).map(|()| Reply::Done),
         }
     }
 }
@@ -88,7 +97,7 @@ fn compare(store: &Store, id: PushId) -> Result<Offer> {
     })
 }
 
-/// Answers a sealed [`PushId`] and [`Request`] with a sealed [`Reply`].
+/// Answers a sealed [`PushId`] and [`Request`] with a sealed result, whose value is a [`Reply`].
 pub fn answer(sealed: &str) -> Result<String> {
     let sealer = Sealer::of_this_node()?;
     let (id, request): (PushId, Request) = sealer.open(sealed)?;

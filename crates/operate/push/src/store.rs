@@ -75,6 +75,27 @@ impl Store {
         self.ids().find(|id| self.has(*id, Item::Begun))
     }
 
+    fn serial_file(&self, service: &str) -> PathBuf {
+        self.0.join(format!("serial-{service}"))
+    }
+
+    /// The number of the last push of the service that has reached this node. Without one, it is 0.
+    pub fn serial(&self, service: &str) -> u64 {
+        let text = std::fs::read_to_string(self.serial_file(service)).unwrap_or_default();
+        text.parse().unwrap_or(0)
+    }
+
+    pub(crate) fn set_serial(&self, service: &str, serial: u64) -> Result<()> {
+        let (new, file) = (self.0.join("new-serial"), self.serial_file(service));
+        let write = || {
+            fs_err::write(&new, serial.to_string())?;
+            fs_err::File::open(&new)?.sync_all()?;
+            fs_err::rename(&new, &file)?;
+            sync(&self.0)
+        };
+        write().map_err(text)
+    }
+
     pub(crate) fn has(&self, id: PushId, item: Item) -> bool {
         self.path(id, item).exists()
     }

@@ -24,13 +24,15 @@ pub fn perform(store: &Store, Task { push: id, action }: Task) -> TaskResult {
             // If this fails, too, the job's own restore reports it.
             result.inspect_err(|_| _ = stored.restore())
         }
+        Action::Keep if !store.has(id, Item::Manifest) => Ok(None),
+        Action::Keep if store.has(id, Item::Checked) => {
+            let Manifest { service, serial, .. } = store.read_json(id, Item::Manifest)?;
+            store.set_serial(&service.name, serial)?;
+            store.delete(id).map(|()| None)
+        }
         Action::Keep => {
-            let is_restored = store.has(id, Item::Manifest) && !store.has(id, Item::Checked);
-            match (is_restored, store.has(id, Item::Begun)) {
-                (true, true) => Stored::read(store, id)?.restore()?,
-                _ => store.delete(id)?,
-            }
-            if is_restored { Err("it has restored its old files".into()) } else { Ok(None) }
+            perform(store, Task { push: id, action: Action::Restore })?;
+            Err("it has restored its old files".into())
         }
         Action::Restore => {
             if store.has(id, Item::Begun) {

@@ -41,6 +41,10 @@ fn fill(folder: &Path, words: &str) {
     }
 }
 
+fn begin() -> Request {
+    Request::Begin { service: "web".into() }
+}
+
 impl Node {
     /// `files` are the values of `--files`, with `@` for the application's folder.
     fn new(files: &str) -> Node {
@@ -50,6 +54,7 @@ impl Node {
         let files =
             Vec::from_iter(files.split(' ').map(|it| it.replace('@', app.to_str().unwrap())));
         let service = Service {
+            name: "web".into(),
             scope: Scope {
                 files: FileSet::new(&files),
                 mounts: vec![(app.join("data"), "disk".into())],
@@ -71,16 +76,17 @@ impl Node {
     /// Does what the command does before it stores the job.
     fn send(&self, new: &str, old: &str) -> Result<(Entries, Offer)> {
         fill(&self.app, new);
-        let manifest = Manifest::read(self.service.clone())?;
+        let manifest = Manifest { serial: 5, ..Manifest::read(self.service.clone())? };
         let contents = collect(&manifest, &(0..manifest.tree.entries.len()).collect())?;
         fill(&self.app, old);
         let bytes = serde_json::to_vec(&manifest).unwrap();
         let pieces = Request::pieces(Upload::Manifest, &bytes)
             .chain(Request::pieces(Upload::Contents, &contents));
-        for request in [Request::Begin].into_iter().chain(pieces) {
+        for request in [begin()].into_iter().chain(pieces) {
             request.perform(&self.store, ID)?;
         }
-        Ok((manifest.tree.entries, Request::Compare.perform(&self.store, ID)?.unwrap()))
+        let Reply::Offer(offer) = Request::Compare.perform(&self.store, ID)? else { panic!() };
+        Ok((manifest.tree.entries, offer))
     }
 
     fn perform(&self, action: Action) -> TaskResult {
@@ -132,9 +138,11 @@ fn kept_files_stay() {
     let (new, _) = node.send(NEW, OLD).unwrap();
     node.perform(Action::Install).unwrap();
     restore_unchecked(&node.store).unwrap();
+    assert_eq!(node.store.serial("web"), 0);
     for action in [Action::Keep, Action::Keep, Action::Restore] {
         assert_eq!((node.perform(action), node.entries()), (Ok(None), new.clone()));
     }
+    assert_eq!(begin().perform(&node.store, PushId(8)), Ok(Reply::Serial(5)));
 }
 
 #[test]
@@ -238,7 +246,7 @@ fn a_later_edit_is_neither_overwritten_nor_undone() {
     assert_eq!(node.text("a"), "1");
     fs::write(node.app.join("b"), "1").unwrap();
     node.perform(Action::Install).unwrap();
-    assert!(Request::Begin.perform(&node.store, PushId(8)).unwrap_err().contains("earlier push"));
+    assert!(begin().perform(&node.store, PushId(8)).unwrap_err().contains("earlier push"));
     fs::write(node.app.join("b"), "3").unwrap();
     fs::write(node.app.join("new/own"), "3").unwrap();
     node.perform(Action::Restore).unwrap();

@@ -189,6 +189,13 @@ impl<'a> Builder<'a> {
                 Err(note) => notes.push(note),
             }
         }
+        if self.found.files.contains_key(&id) {
+            let tops = self.round.view.cib.at(&["configuration", "resources"]).into_iter();
+            let has_it = |top: &&Element| primitives(top).any(|it| it.id() == Some(&id));
+            let service = tops.flat_map(Element::children).find(has_it).and_then(Element::id);
+            let serial = service.map(|name| push::Store::of_this_node().serial(name));
+            self.found.pushes.extend(serial.filter(|it| *it > 0).map(|it| (id.clone(), it)));
+        }
         if it.needs_remote_key() {
             match admin::remote_key::find() {
                 Ok(key) => {

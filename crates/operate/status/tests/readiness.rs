@@ -272,3 +272,19 @@ fn a_failed_test_is_not_ready_except_for_the_next_test() {
     assert_eq!(answer(&view(all.clone(), USUAL), "b").state, ReadyState::NotReady);
     assert_eq!(all.without_failed_tests(), reports("ppp"));
 }
+
+#[test]
+fn an_active_node_that_has_missed_a_push_is_the_one_that_is_not_ready() {
+    let mut all = reports("122");
+    for (node, serial) in [("a", 1), ("b", 2), ("c", 2)] {
+        all.hosts.get_mut(node).unwrap().found.pushes.insert("web".into(), serial);
+    }
+    let view = view(all, USUAL);
+    let placement = view.sched.placement();
+    let reason = |node| {
+        let answer = view.readiness.judge(&placement, NOW).answer("web", node);
+        answer.reason.filter(|_| answer.state == ReadyState::NotReady)
+    };
+    let missed = "it has missed a push, and /etc/x differs from that on b";
+    assert_eq!([reason("a"), reason("b")], [Some(missed.into()), None]);
+}

@@ -430,6 +430,9 @@ fn mount(text: &str) -> Parsed {
 
 fn file(text: &str) -> Parsed {
     let path = text.strip_prefix(super::files::EXCLUDED).unwrap_or(text);
+    if path != text && path.contains('*') {
+        return Err(format!("`{text}` is a pattern. Exclude each file, or their folder."));
+    }
     match path.starts_with('/') && !text.contains([',', '"', '\'', '\\']) {
         true => Ok(text.into()),
         false => Err(format!("`{text}` is not one absolute path without commas and quotes.")),

@@ -15,20 +15,25 @@ impl<'a> Judge<'a> {
         of_paths.chain(self.of_unit_files(id, node, own)).collect()
     }
 
-    /// The correct version of a file is that of the active node, or else the most frequent one.
+    /// The correct version of a file is that of the latest push. Among the nodes that have it, it is
+    /// that of the active node, or else the most frequent one.
     fn of_path(self, id: &'a str, own: &Host, label: &str, digest: &String) -> Option<Note> {
         let same_key = self.checkers(id).filter(|(_, it, _)| it.key == own.key);
         let all: Vec<_> = same_key
             .filter_map(|(node, it, _)| Some((node, it.files.get(id)?.get(label)?, it)))
             .collect();
         let rank = |it: &&(&str, &String, &Host)| {
-            (self.role(id, it.0), all.iter().filter(|other| other.1 == it.1).count())
+            (
+                it.2.pushes.get(id).copied(),
+                self.role(id, it.0),
+                all.iter().filter(|other| other.1 == it.1).count(),
+            )
         };
         let (node, correct, host) = all.iter().rev().max_by_key(rank)?;
         let listings = own.listings.get(id).and_then(|it| it.get(label));
         let listings = listings.zip(host.listings.get(id).and_then(|it| it.get(label)));
         let path = label.split_once(Host::WITHOUT).map_or(label, |it| it.0);
-        if self.role(id, node).is_none() && !self.placement.of(id).is_empty() {
+        if all.iter().all(|it| self.role(id, it.0).is_none()) && !self.placement.of(id).is_empty() {
             return Some(Unchecked.note(format!("{label}, which the active node has not read")));
         }
         if *correct == digest {
@@ -37,7 +42,12 @@ impl<'a> Judge<'a> {
         }
         let files = listings.and_then(|(own, correct)| own.other_contents(correct, path));
         let files = files.map(|it| format!(": {it}")).unwrap_or_default();
-        Some(Fails.note(format!("{path} differs from that on {node}{files}")))
+        let missed = if own.pushes.get(id) < host.pushes.get(id) {
+            "it has missed a push, and "
+        } else {
+            ""
+        };
+        Some(Fails.note(format!("{missed}{path} differs from that on {node}{files}")))
     }
 
     fn of_unit_files(self, id: &'a str, node: &str, own: &Host) -> Option<Note> {

@@ -85,6 +85,9 @@ pub struct Host {
     pub banned: BTreeSet<String>,
     /// By resource and path, the digests of the files that must be equal.
     pub files: BTreeMap<String, BTreeMap<String, String>>,
+    /// By resource, the serial number of the last `quorate service push` that has reached the node.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub pushes: BTreeMap<String, u64>,
     /// With the same keys as `files`.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub listings: BTreeMap<String, BTreeMap<String, Listing>>,

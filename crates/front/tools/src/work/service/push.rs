@@ -10,7 +10,7 @@ use cli::Parsed;
 use plans::jobs::Watch;
 use plans::jobs::push::{self as job, Progress, Push, Stage, Target};
 use plans::{ClusterSnapshot, Host, Local};
-use push::{Difference, Listed, Manifest, Offer, Request, Service, Upload};
+use push::{Difference, Listed, Manifest, Offer, Reply, Request, Service, Upload};
 use serde::Serialize;
 use status::jobs::Job;
 use status::model::{NodeKind, NodeState};
@@ -87,14 +87,17 @@ impl Work<'_> {
         await_join(self.location, &mut self.console)?;
         let mut watch = watch(self.location)?;
         let here = admin::nodes::local_name().map_err(plans::Error::unreachable)?;
-        let manifest = self.manifest(&watch.snapshot, &here)?;
+        let mut manifest = self.manifest(&watch.snapshot, &here)?;
         let on_here = |why| unchanged(format!("on {here}, {why}"));
         let remark = push::ready_command(&manifest.service).map_err(on_here)?;
-        let (mut transfer, offers) = self.compare(&watch.snapshot, &here, &manifest)?;
+        let (mut transfer, offers) = self.compare(&watch.snapshot, &here, &mut manifest)?;
         let mut warnings = self.warnings(&watch.snapshot, &manifest, &offers);
         warnings.extend(remark.map(|it| format!("{here}: {it}")));
         self.report.warnings = warnings;
         if offers.values().all(|it| it.difference.is_empty()) {
+            if !self.parsed.has("plan") {
+                transfer.ask(&Request::Confirm).map_err(unchanged)?;
+            }
             self.show_left_out();
             self.console.line(&format!(
                 "Nothing to change: the files are equal. `quorate service reload {name}` reloads them."
@@ -122,6 +125,7 @@ impl Work<'_> {
         targets.sort_by_key(|it| it.node != here);
         let job = self.store(&mut watch, &mut transfer, &targets, &manifest.service)?;
         drop(transfer);
+        self.console.line("The push has begun, and continues without this command. `quorate jobs cancel push` undoes it.");
         self.follow(&mut watch, job, &here)
     }
 
@@ -145,7 +149,7 @@ impl Work<'_> {
         &mut self,
         snapshot: &ClusterSnapshot,
         here: &str,
-        manifest: &Manifest,
+        manifest: &mut Manifest,
     ) -> Result<(Transfer, BTreeMap<String, Offer>), Fail> {
         let name = self.name;
         let is_active = |node: &str| job::is_active(snapshot, name, node);
@@ -170,11 +174,29 @@ impl Work<'_> {
             self.report.left_out.insert(it.name.clone(), why);
         }
         let mut transfer = Transfer::begin(&nodes).map_err(unchanged)?;
+        let replies = transfer.ask(&Request::Begin { service: name.into() }).map_err(unchanged)?;
+        let serial =
+            |node: &str| if let Some(Reply::Serial(it)) = replies.get(node) { *it } else { 0 };
+        let newest =
+            replies.keys().max_by_key(|it| serial(it)).filter(|it| serial(it) > serial(here));
+        manifest.serial = serial(newest.map_or(here, String::as_str)).saturating_add(1);
         let bytes = serde_json::to_vec(manifest).map_err(|it| unchanged(it.to_string()))?;
         for piece in Request::pieces(Upload::Manifest, &bytes) {
             transfer.ask(&piece).map_err(unchanged)?;
         }
-        let offers = transfer.ask(&Request::Compare).map_err(unchanged)?;
+        let offer =
+            |(node, reply)| if let Reply::Offer(it) = reply { Some((node, it)) } else { None };
+        let offers =
+            transfer.ask(&Request::Compare).map_err(unchanged)?.into_iter().filter_map(offer);
+        let offers = BTreeMap::from_iter(offers);
+        let would_change =
+            |node: &&String| offers.get(*node).is_some_and(|it| !it.difference.is_empty());
+        if let Some(node) = newest.filter(would_change).filter(|_| !self.parsed.has("force")) {
+            return Err(unchanged(format!(
+                "{here} has missed a push, so its files may be older than those on {node}. Push from \
+                 {node}. To replace the files there, repeat with --force."
+            )));
+        }
         self.report.left_out.extend(transfer.refusals.clone());
         if let Some((node, why)) =
             self.report.left_out.iter().find(|it| it.0 == here || is_active(it.0))
@@ -214,7 +236,7 @@ impl Work<'_> {
         }));
         if service.ready_command.is_none() {
             all.push(format!(
-                "{name} has no ready command, so no standby checks the files. Add one with `quorate service set {name} --ready-command`."
+                "{name} has no ready command, so a mistake in the files may show only at its next start, on every node. Add one with `quorate service set {name} --ready-command`."
             ));
         }
         if service.check.is_none() {
@@ -322,8 +344,10 @@ impl Work<'_> {
                             "{off} did not confirm, and will restore the old files when online."
                         ),
                     ),
-                    Some(format!(
-                        "{here} keeps the edited files. Correct them there, and push again."
+                    Some(format!("{here} keeps the edited files. Correct them there, and push again.")),
+                    job::is_active(&watch.snapshot, name, here).then(|| format!(
+                        "{name} runs on {here}, and may be down with these files. `quorate service \
+                         move {name} --force` moves it to a node with the old ones."
                     )),
                 ];
                 Err(failed(Vec::from_iter(lines.into_iter().flatten().chain(errors)).join("\n")))

@@ -1,13 +1,15 @@
 //! `quorate service start`, `stop`, `restart`, `retry` and `move`.
 
 use std::collections::BTreeSet;
+use std::time::{Duration, Instant};
 
 use admin::readiness::Scope;
-use plans::jobs::Watch;
 use plans::jobs::failover_test::active_node;
+use plans::jobs::push::parts;
+use plans::jobs::{QUIET, Watch};
 use plans::service::Parts;
-use plans::{ClusterSnapshot, Op, Plan, Proposal};
-use status::model::{ReadyState, Resource, ResourceRole, ResourceState};
+use plans::{ClusterSnapshot, Local, Op, Plan, Proposal};
+use status::model::{Failure, NodeState, ReadyState, Resource, ResourceRole, ResourceState};
 
 use super::work::{End, Work, find, state};
 use crate::output::Fail;
@@ -19,16 +21,6 @@ use crate::work::{FOLLOW_LIMIT, failed, relocate, watch};
 enum Goal {
     Running,
     Stopped,
-}
-
-/// The service's primitives, in the order of their start.
-fn parts<'a>(snapshot: &'a ClusterSnapshot, id: &str) -> Vec<&'a Resource> {
-    match snapshot.model.resource(id) {
-        Some(it) if !it.members.is_empty() => {
-            it.members.iter().flat_map(|id| parts(snapshot, id)).collect()
-        }
-        part => part.into_iter().collect(),
-    }
 }
 
 fn runs(part: &Resource) -> bool {
@@ -98,6 +90,42 @@ fn error(lines: impl IntoIterator<Item = String>) -> Fail {
     failed(Vec::from_iter(lines).join("\n"))
 }
 
+/// The starts of a service that fail while a command waits.
+struct FailedStarts {
+    known: Vec<Failure>,
+    nodes: Vec<String>,
+}
+
+impl FailedStarts {
+    fn all(snapshot: &ClusterSnapshot, name: &str) -> impl Iterator<Item = Failure> {
+        let failures = parts(snapshot, name).into_iter().flat_map(|it| &it.failures);
+        // The count of a failure arrives a moment after it.
+        let starts = failures.filter(|it| it.task == "start");
+        starts.map(|it| Failure { count: 0, is_final: false, ..it.clone() })
+    }
+
+    fn since(snapshot: &ClusterSnapshot, name: &str) -> FailedStarts {
+        FailedStarts { known: FailedStarts::all(snapshot, name).collect(), nodes: Vec::new() }
+    }
+
+    /// Returns a sentence about each new one.
+    fn update(&mut self, snapshot: &ClusterSnapshot, name: &str) -> Vec<String> {
+        let new =
+            Vec::from_iter(FailedStarts::all(snapshot, name).filter(|it| !self.known.contains(it)));
+        self.nodes.extend(new.iter().map(|it| it.node.clone()));
+        self.known.extend(new.iter().cloned());
+        new.iter()
+            .map(|it| format!("{} has failed to start on {}.", it.resource, it.node))
+            .collect()
+    }
+
+    /// Whether there are as many as nodes. With a check, the nodes would keep trying in turn.
+    fn is_hopeless(&self, snapshot: &ClusterSnapshot) -> bool {
+        let online = snapshot.model.nodes.iter().filter(|it| it.state == NodeState::Online);
+        self.nodes.len() >= online.count().max(1)
+    }
+}
+
 impl Work<'_> {
     pub(super) fn start(&mut self) -> Result<End, Fail> {
         let (name, snapshot) = (self.name, self.controllable("start")?.snapshot);
@@ -165,7 +193,13 @@ impl Work<'_> {
         if to.is_some_and(|node| relocate::has_arrived(service, node)) {
             return Ok(self.unchanged(&snapshot, Goal::Running));
         }
-        let proposal = relocate::propose(&self.host, &snapshot, name, to, self.force());
+        let propose = |to| relocate::propose(&self.host, &snapshot, name, to, self.force());
+        // The scheduler's choice may be a node that is not ready.
+        let others = snapshot.model.nodes.iter().map(|it| &it.name);
+        let mut others =
+            others.filter(|node| to.is_none() && !relocate::has_arrived(service, node));
+        let proposal = propose(to)
+            .or_else(|fail| others.find_map(|node| propose(Some(node)).ok()).ok_or(fail));
         let proposal = proposal.map_err(|fail| {
             // Only a failure on that node can be the obstacle.
             let is_there = |node: &String| to.is_none_or(|to| to == node);
@@ -233,14 +267,38 @@ impl Work<'_> {
         }
         self.commit(proposal)?;
         self.report.changed |= !proposal.effects.is_empty();
-        let mut errors = proposal.effects.iter().map(|it| plans::effects::perform(&self.host, it));
-        let refusal = errors.find_map(Result::err);
         let mut watch = watch(&self.host.0)?;
+        let mut starts = FailedStarts::since(&watch.snapshot, self.name);
+        // A restart returns only when the service runs again, and the cluster may keep trying.
+        let (host, effects) = (Local(self.host.0.clone()), proposal.effects.clone());
+        let effects = std::thread::spawn(move || {
+            effects.iter().find_map(|it| plans::effects::perform(&host, it).err())
+        });
         let extra_s = Parts::of(&watch.snapshot.cib, self.name).map_or(0, |it| it.extra_time_s());
-        let limit_s = u32::try_from(FOLLOW_LIMIT.as_secs()).unwrap_or(0).saturating_add(extra_s);
-        if !watch.until_idle(limit_s, &mut |what| self.console.waiting(what))? {
-            self.console.line("The cluster has not finished; `quorate status --watch` follows it.");
+        let limit = FOLLOW_LIMIT + Duration::from_secs(extra_s.into());
+        let mut ended: Option<Instant> = None;
+        loop {
+            watch.update()?;
+            let snapshot = &watch.snapshot;
+            ended = ended.or_else(|| effects.is_finished().then(Instant::now));
+            let waited = ended.map(|it| it.elapsed()).unwrap_or_default();
+            starts.update(snapshot, self.name).iter().for_each(|it| self.console.line(it));
+            // A restart must not be left while it keeps the service stopped.
+            let has_failed =
+                starts.is_hopeless(snapshot) && Goal::Running.is_wanted(snapshot, self.name);
+            if has_failed || waited >= QUIET && snapshot.is_idle_for(QUIET) {
+                break;
+            }
+            if waited >= limit {
+                self.console
+                    .line("The cluster has not finished; `quorate status --watch` follows it.");
+                break;
+            }
+            if snapshot.idle_for.is_none() {
+                self.console.waiting(&snapshot.activity());
+            }
         }
+        let refusal = effects.is_finished().then(|| effects.join().ok()).flatten().flatten();
         self.judge(&watch.snapshot, proposal, goal, refusal)
     }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 use member::nodes::Node;
 use member::{Answer, Cluster, Question};
 use plans::jobs::push::PushId;
-use push::{Offer, Reply, Request, Sealer};
+use push::{Reply, Request, Sealer};
 
 /// A node of an earlier release ignores the first request.
 const FIRST_TIMEOUT: Duration = Duration::from_secs(15);
@@ -41,23 +41,21 @@ impl Transfer {
             }
         }
         let id = PushId(std::hash::BuildHasher::hash_one(&std::hash::RandomState::new(), ()) >> 12);
-        let mut transfer = Transfer { cluster, sealer, id, receivers, refusals, has_job: false };
-        transfer.ask(&Request::Begin)?;
-        Ok(transfer)
+        Ok(Transfer { cluster, sealer, id, receivers, refusals, has_job: false })
     }
 
-    /// Returns the offers in the replies, by node.
-    pub fn ask(&mut self, request: &Request) -> Result<BTreeMap<String, Offer>, String> {
-        let is_short = matches!(request, Request::Begin | Request::Discard);
+    /// Returns the replies by node. A node that refuses or does not reply is no receiver any more.
+    pub fn ask(&mut self, request: &Request) -> Result<BTreeMap<String, Reply>, String> {
+        let is_short = matches!(request, Request::Begin { .. } | Request::Discard);
         let sealed = self.sealer.seal(&(self.id, request))?;
         let question = Question::Push { receivers: self.receivers.clone(), sealed };
         let limit = if is_short { FIRST_TIMEOUT } else { TIMEOUT };
         let answers = self.cluster.ask_some(&self.receivers, &question, limit)?;
-        let mut offers = BTreeMap::new();
+        let mut replies = BTreeMap::new();
         for node in std::mem::take(&mut self.receivers) {
             let reply = match answers.iter().find(|it| it.0 == node) {
                 Some((_, Answer::Push(sealed))) => {
-                    sealed.clone().and_then(|it| self.sealer.open::<Reply>(&it)?)
+                    sealed.clone().and_then(|it| self.sealer.open::<push::Result<Reply>>(&it)?)
                 }
                 _ => Err(
                     "quorate-member has not replied. It must run this release, with the same key"
@@ -65,14 +63,14 @@ impl Transfer {
                 ),
             };
             match reply {
-                Ok(offer) => {
-                    offers.extend(offer.map(|it| (node.name.clone(), it)));
+                Ok(reply) => {
+                    replies.insert(node.name.clone(), reply);
                     self.receivers.push(node);
                 }
                 Err(why) => _ = self.refusals.insert(node.name, why),
             }
         }
-        Ok(offers)
+        Ok(replies)
     }
 }
 
