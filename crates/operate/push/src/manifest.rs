@@ -1,4 +1,4 @@
-//! What the command tells each node about a push.
+//! What the command sends to each node to describe a push.
 
 use std::collections::BTreeMap;
 use std::path::Path;

@@ -76,7 +76,7 @@ fn run(part: Part, requests: Requests) -> Option<()> {
     round.publish(part, &Report { at, answers, found })?;
     failures.inspect(|key| print!("{key}"));
     // The files may have changed on all nodes, and the standbys have compared themselves with the
-    // old usage. That may change in every round, so one request must not cause the next for ever.
+    // old usage. That may change in every round, so one request must not cause the next indefinitely.
     let is_due = || state::uptime_s().abs_diff(state::load(REQUESTED)) >= REQUEST_PAUSE_S;
     if has_new_files && !is_requested || has_new_unit || has_new_usage && is_due() {
         // Without the file, the next request only comes sooner.

@@ -38,7 +38,7 @@ const STORAGE_AGENTS: [&str; 4] = ["fence_sbd", "external/sbd", "fence_scsi", "f
 const EXIT_OFF: i32 = 2;
 const IS_OFF: &str = "it reports that this running node is off, so it may control another host";
 const NO_ANSWER: &str = "the device, which did not answer";
-/// For so long after a fencing, the membership may still have the node.
+/// For this time after a fencing, the membership may still have the node.
 const FENCED_S: i64 = 120;
 /// The longest timeout of an operation that applies here. It fits into [`ASKING_MAX`].
 const TIMEOUT_MAX: Duration = Duration::from_secs(150);

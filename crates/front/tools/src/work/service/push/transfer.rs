@@ -44,7 +44,7 @@ impl Transfer {
         Ok(Transfer { cluster, sealer, id, receivers, refusals, has_job: false })
     }
 
-    /// Returns the replies by node. A node that refuses or does not reply is no receiver any more.
+    /// Returns the replies by node. A node that refuses or does not reply gets no further request.
     pub fn ask(&mut self, request: &Request) -> Result<BTreeMap<String, Reply>, String> {
         let is_short = matches!(request, Request::Begin { .. } | Request::Discard);
         let sealed = self.sealer.seal(&(self.id, request))?;
