@@ -60,7 +60,10 @@ fn named_paths<'a>(file: &Path, content: &'a [u8]) -> impl Iterator<Item = &'a s
     let lines = text.and_then(|it| str::from_utf8(it).ok()).unwrap_or_default().lines();
     let lines = lines.filter_map(|it| it.split('#').next()).map(str::trim_start);
     let lines = lines.filter(|it| !it.starts_with(';') && !it.starts_with("//"));
-    lines.flat_map(units::paths_in).filter(|it| !it.starts_with("//"))
+    // `key = </path` reads a file, and `/folder/*.conf` names its folder.
+    let parts = lines.flat_map(|it| it.split("= <")).flat_map(|it| it.split("=<"));
+    let paths = parts.flat_map(|it| it.split("/*").take(1)).flat_map(units::paths_in);
+    paths.filter(|it| !it.starts_with("//"))
 }
 
 /// Owners are compared by name, because their ids may differ between the nodes.

@@ -184,9 +184,9 @@ fn only_the_paths_below_the_mounts_of_a_unit_are_skipped() {
 #[test]
 fn the_paths_in_a_configuration_are_found_outside_of_comments() {
     let file = tempfile::NamedTempFile::new().unwrap();
-    fs::write(&file, "path =\t/srv/a # /no\n; /no\n<Directory \"/srv/b\">\nurl http://h/no;\n")
+    fs::write(&file, "path =\t/srv/a # /no\n; /no\n<Directory \"/srv/b\">\nurl http://h/no;\ncert = </srv/c\ninclude /srv/d/*.conf\n")
         .unwrap();
     let digest =
         Digests::new(b"k", Vec::new()).of(file.path().to_str().unwrap(), &FileSet::default());
-    assert_eq!(Vec::from_iter(digest.unwrap().named), ["/srv/a", "/srv/b"]);
+    assert_eq!(Vec::from_iter(digest.unwrap().named), ["/srv/a", "/srv/b", "/srv/c", "/srv/d"]);
 }

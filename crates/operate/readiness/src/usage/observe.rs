@@ -16,6 +16,7 @@ use crate::units::has_input_ending;
 /// These limits keep the report and the work small.
 const PROCESSES_MAX: usize = 64;
 const ITEMS_MAX: usize = 32;
+const ADDITIONS_MAX: usize = 12;
 const PATH_BYTES_MAX: usize = 200;
 /// A later process of an ordinary user is probably a session of that user.
 const START_S: u64 = 10;
@@ -72,7 +73,9 @@ pub(crate) fn usage(running: &Running, subject: &Subject<'_>) -> Usage {
         }
     }
     let homes = open.iter().filter_map(|it| home(it));
-    usage.paths = paths(subject, homes.chain(subject.named.iter().map(Into::into)), &usage.users);
+    let named = subject.named.iter().map(PathBuf::from);
+    let additions = subject.named.iter().flat_map(|it| additions(it.as_ref()));
+    usage.paths = paths(subject, homes.chain(named).chain(additions), &usage.users);
     usage
 }
 
@@ -104,6 +107,15 @@ fn data_owners<'a>(
         found.extend(files.map(|it| (top, it.uid(), it.gid())));
     }
     found
+}
+
+/// What an administrator or another package has put into a folder of modules or settings.
+fn additions(folder: &Path) -> Vec<PathBuf> {
+    let is_extensible = folder.starts_with("/usr/local")
+        || folder.starts_with("/usr") && folder.extension().is_some_and(|it| it == "d");
+    let entries = is_extensible.then(|| folder.read_dir().ok()).flatten().into_iter().flatten();
+    let all = Vec::from_iter(entries.flatten().take(ADDITIONS_MAX + 1).map(|it| it.path()));
+    if all.len() > ADDITIONS_MAX { Vec::new() } else { all }
 }
 
 /// `/var/lib/shop` for `/var/lib/shop/db/1`. The application manages what is deeper.
