@@ -10,7 +10,9 @@ use scheduler::model::Role;
 use scheduler::whatif::Placement;
 use serde::{Deserialize, Serialize};
 use status::jobs::turn::Turn;
-use status::model::{Model, Node, NodeState, Resource, ResourceRole, ResourceState, Time, build};
+use status::model::{
+    Instance, Model, Node, NodeState, Resource, ResourceRole, ResourceState, Time, build,
+};
 use status::readings::Readings;
 use status::secrets::Secrets;
 use xml::Element;
@@ -208,8 +210,13 @@ impl ClusterSnapshot {
             return self.why_undecided();
         }
         let describe = |it: &Resource| {
-            let stopping = it.instances.iter().find(|it| it.state == ResourceState::Stopping);
-            let step = match (stopping, it.next.first()) {
+            let is_changing = |it: &&Instance| {
+                matches!(it.state, ResourceState::Stopping | ResourceState::Starting)
+            };
+            let step = match (it.instances.iter().find(is_changing), it.next.first()) {
+                (Some(at), _) if at.state == ResourceState::Starting => {
+                    format!("start on {}", at.node)
+                }
                 (Some(at), _) => format!("stop on {}", at.node),
                 (_, Some(to)) if to.role == ResourceRole::Promoted => {
                     format!("be promoted on {}", to.node)
