@@ -153,10 +153,8 @@ fn queries(runner: &mut Runner) {
     for (page, text) in QUERIES {
         for line in queries_of(text) {
             // These exit with 1 if they find a risk, such as the disabled fencing here.
-            let line = line
-                .replace("NAME", "web")
-                .replace("quorate status", "quorate status || [ $? = 1 ]")
-                .replace("quorate doctor", "quorate doctor || [ $? = 1 ]");
+            let warns = ["quorate status", "quorate doctor"].iter().any(|it| line.contains(it));
+            let line = line.replace("NAME", "web") + if warns { " || [ $? = 1 ]" } else { "" };
             runner.step(&format!("{page}: {line}"), 1, &in_lab(&line)).check();
         }
     }
