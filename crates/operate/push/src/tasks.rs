@@ -133,7 +133,7 @@ impl Stored<'_> {
         })
     }
 
-    /// Leaves a file alone that somebody else has changed since. The node may have been off for days.
+    /// Leaves a file alone that an administrator or a program has changed since. The node may have been off for days.
     fn restore(&self) -> Result<()> {
         if !self.store.has(self.id, Item::Begun) {
             return Ok(());

@@ -16,19 +16,9 @@ use status::jobs::Job;
 use status::model::{NodeKind, NodeState};
 
 use self::transfer::Transfer;
+use super::work::End;
 use crate::output::{Fail, print_best_effort};
 use crate::work::{Console, await_join, confirm, failed, watch};
-
-#[derive(Clone, Copy, Default, PartialEq, Serialize)]
-#[serde(rename_all = "snake_case")]
-enum End {
-    Unchanged,
-    Planned,
-    Applied,
-    Reverted,
-    #[default]
-    Error,
-}
 
 #[derive(Default, Serialize)]
 struct Report {
@@ -103,6 +93,13 @@ impl Work<'_> {
                 "Nothing to change: the files are equal. `quorate service reload {name}` reloads them."
             ));
             return Ok(End::Unchanged);
+        }
+        if manifest.service.ready_command.is_none() && !self.parsed.has("force") {
+            return Err(unchanged(format!(
+                "{name} has no ready command, so a mistake in the files could keep it from starting \
+                 on every node. Add one with `quorate service set {name} --ready-command COMMAND`, \
+                 or repeat with --force."
+            )));
         }
         self.show_plan(&watch.snapshot, &here, &manifest.service);
         if self.parsed.has("plan") {
