@@ -170,6 +170,13 @@ impl Work<'_> {
             it.state == ReadyState::NotReady
                 && service.instances.iter().any(|at| at.node == it.node)
         });
+        if let Some(it) = broken.clone().next().filter(|_| !self.parsed.has("force")) {
+            return Err(failed(format!(
+                "nothing was changed, because {name} might not start again. {} Correct that, or \
+                 repeat with --force.",
+                it.sentence(name)
+            )));
+        }
         let mut proposal = self.propose(Op::Restart { resource: name.into() })?;
         proposal.plan.warnings.extend(broken.map(|it| it.sentence(name)));
         let change = format!("stop {name}, and start it again");
