@@ -1,29 +1,16 @@
 //! Reads what a service's units have logged on all nodes.
 
-use admin::history::timeline::{OFFLINE, Unreachable};
 use admin::history::unit_logs::{self, UnitLogs};
-use agents::systemd::unit_name;
 use plans::service::Parts;
 
 use super::configuration;
 use crate::auth::{Caller, Role};
 use crate::error::{Error, ErrorKind, Result};
-use crate::model::{Node, NodeKind, NodeState};
 use crate::state::AppState;
 
 pub const LINES: usize = 200;
 /// An application's log may have its users' data, which is not for a wall screen.
 pub const ROLE: Role = Role::Operate;
-
-/// Why the node cannot be asked.
-fn obstacle(node: &Node) -> Option<Unreachable> {
-    let why = match (node.kind, node.state) {
-        (NodeKind::Member, NodeState::Offline | NodeState::Lost) => OFFLINE,
-        (NodeKind::Member, _) => return None,
-        _ => "it is a remote node; run journalctl there",
-    };
-    Some(Unreachable { node: node.name.clone(), why: why.into() })
-}
 
 /// The last [`LINES`] lines, with masked secrets.
 pub async fn read(state: &AppState, caller: &Caller, id: &str) -> Result<UnitLogs> {
@@ -44,19 +31,13 @@ pub async fn read(state: &AppState, caller: &Caller, id: &str) -> Result<UnitLog
     }
     let is_local = state.backend().cib.is_local();
     let read = move |_: &AppState, _: &_| {
-        let nodes = &visible.model.nodes;
-        let asked = nodes.iter().filter(|it| obstacle(it).is_none()).map(|it| it.name.clone());
-        let units = parts.units.iter().map(|it| unit_name(it)).collect();
         let logs = match is_local {
-            true => unit_logs::read(&Vec::from_iter(asked), units, LINES, 0),
+            true => unit_logs::read(&visible.model.nodes, &parts.units, LINES, 0, &visible.secrets),
             false => Err("this is not the CIB of the local cluster".into()),
         };
         let failed =
             |why| Error::new(ErrorKind::ClusterDown, format!("Cannot read the logs: {why}."));
-        let mut logs = logs.map_err(failed)?;
-        logs.lines.iter_mut().for_each(|(_, it)| it.text = visible.secrets.redact(&it.text));
-        logs.incomplete.extend(nodes.iter().filter_map(obstacle));
-        Ok(logs)
+        logs.map_err(failed)
     };
     state.compute(read).await
 }

@@ -4,13 +4,16 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
+use agents::systemd::unit_name;
 use agents::unit::excerpt::{self, Excerpt, Line};
 use cib::ResultCode;
 use pacemaker_client::cib::unit_log::{Answer, Question};
 use pacemaker_client::cib::{Event, Live, Op, Request};
+use status::model::{Node, NodeKind, NodeState};
+use status::secrets::Secrets;
 use xml::Element;
 
-use super::timeline::Unreachable;
+use super::timeline::{OFFLINE, Unreachable};
 
 const REPLY_TIMEOUT: Duration = excerpt::TIMEOUT.saturating_add(Duration::from_secs(5));
 
@@ -24,12 +27,37 @@ pub struct UnitLogs {
     pub has_answer: bool,
 }
 
-/// The last `count` lines of all `nodes` together, from `since_us` on. The units' own secrets are
-/// masked, but not those of the configuration.
+/// Why the node cannot be asked.
+fn obstacle(node: &Node) -> Option<Unreachable> {
+    let why = match (node.kind, node.state) {
+        (NodeKind::Member, NodeState::Offline | NodeState::Lost) => OFFLINE,
+        (NodeKind::Member, _) => return None,
+        _ => "it is a remote node; run journalctl there",
+    };
+    Some(Unreachable { node: node.name.clone(), why: why.into() })
+}
+
+/// The last `count` lines of all `nodes` together, from `since_us` on, with masked secrets.
 ///
 /// # Errors
 /// The local CIB manager is not reachable. The message is for the user.
 pub fn read(
+    nodes: &[Node],
+    units: &[String],
+    count: usize,
+    since_us: i64,
+    secrets: &Secrets,
+) -> Result<UnitLogs, String> {
+    let asked = nodes.iter().filter(|it| obstacle(it).is_none()).map(|it| it.name.clone());
+    let units = units.iter().map(|it| unit_name(it)).collect();
+    let mut logs = ask(&Vec::from_iter(asked), units, count, since_us)?;
+    logs.lines.iter_mut().for_each(|(_, it)| it.text = secrets.redact(&it.text));
+    logs.incomplete.extend(nodes.iter().filter_map(obstacle));
+    Ok(logs)
+}
+
+/// The nodes mask the units' own secrets, but not those of the configuration.
+fn ask(
     nodes: &[String],
     units: Vec<String>,
     count: usize,

@@ -1,9 +1,8 @@
 //! `quorate service logs`.
 
-use admin::history::timeline::{OFFLINE, Unreachable};
+use admin::history::timeline::Unreachable;
 use admin::history::{times, unit_logs};
 use admin::source::CibLocation;
-use agents::systemd::unit_name;
 use agents::unit::excerpt::{LINES_MAX, Line};
 use base::text::escape_line;
 use cli::Parsed;
@@ -12,7 +11,6 @@ use jiff::tz::TimeZone;
 use plans::ClusterSnapshot;
 use plans::service::Parts;
 use serde_json::json;
-use status::model::{Node, NodeKind, NodeState};
 
 use super::work::find;
 use crate::output::{Fail, print_best_effort, print_error};
@@ -41,16 +39,6 @@ fn since_us(parsed: &Parsed, zone: &TimeZone) -> Result<i64, Fail> {
     })
 }
 
-/// Why the node cannot be asked.
-fn obstacle(node: &Node) -> Option<Unreachable> {
-    let why = match (node.kind, node.state) {
-        (NodeKind::Member, NodeState::Offline | NodeState::Lost) => OFFLINE,
-        (NodeKind::Member, _) => return None,
-        _ => "it is a remote node; run journalctl there",
-    };
-    Some(Unreachable { node: node.name.clone(), why: why.into() })
-}
-
 pub(super) fn run(location: &CibLocation, parsed: &Parsed, name: &str) -> Result<i32, Fail> {
     let zone = TimeZone::system();
     let (count, since_us) = (count(parsed)?, since_us(parsed, &zone)?);
@@ -71,12 +59,7 @@ pub(super) fn run(location: &CibLocation, parsed: &Parsed, name: &str) -> Result
             "{name} has no unit, and so no log. `quorate timeline --resource {name}` shows its events"
         )));
     }
-    let asked = model.nodes.iter().filter(|it| obstacle(it).is_none());
-    let asked = Vec::from_iter(asked.map(|it| it.name.clone()));
-    let units = units.iter().map(|it| unit_name(it)).collect();
-    let mut logs = unit_logs::read(&asked, units, count, since_us).map_err(failed)?;
-    logs.lines.iter_mut().for_each(|(_, it)| it.text = secrets.redact(&it.text));
-    logs.incomplete.extend(model.nodes.iter().filter_map(obstacle));
+    let logs = unit_logs::read(&model.nodes, &units, count, since_us, &secrets).map_err(failed)?;
     let time = |it: &Line| Timestamp::from_microsecond(it.at_us).unwrap_or_default();
     if parsed.has("json") {
         let lines = Vec::from_iter(logs.lines.iter().map(|(node, it)| {
