@@ -158,6 +158,19 @@ pub(crate) fn started_at_us(unit: &str, limit: Duration) -> Option<u64> {
     }
 }
 
+/// Describes a part of the unit that has failed, with its log. A unit such as Postfix's stays active
+/// then. `None` if there is none, or systemd does not answer within `limit`.
+pub(crate) fn failed_part(unit: &str, limit: Duration) -> Option<String> {
+    let whole = read_properties_within(unit, limit).ok()?;
+    whole.texts("ConsistsOf").find_map(|part| {
+        let properties = read_properties_within(part, limit).ok()?;
+        (properties.text("ActiveState") == "failed").then(|| {
+            let lines = log::last_lines(part, &properties).map(|it| format!("; log: {it}"));
+            format!("{part} has failed{}", lines.unwrap_or_default())
+        })
+    })
+}
+
 /// Asks systemd whether a unit exists. Transient and generated units have no permanent file.
 pub(crate) fn is_known(unit: &str) -> bool {
     let ask = || -> Result<bool, CallError> {

@@ -69,6 +69,8 @@ Checks that an application answers. The start and the monitor repeat the check u
 /// For a call by hand, which has no timeout.
 const DEFAULT_TIME: Duration = Duration::from_secs(8);
 const MEMORY_S: u64 = 900;
+/// For a question to systemd after the check has failed. The action has 2 s left then.
+const SYSTEMD_LIMIT: Duration = Duration::from_millis(300);
 const PAUSE_MIN: Duration = Duration::from_millis(50);
 const PAUSE_MAX: Duration = Duration::from_secs(1);
 
@@ -125,7 +127,11 @@ pub(super) fn main(args: &[String]) -> i32 {
             &format!("{unit} was restarted, and is not ready yet: {why}"),
         );
     }
-    match result {
+    let with_cause = |why| match failed_part(&params) {
+        Some(cause) => format!("{why}; {cause}"),
+        None => why,
+    };
+    match result.map_err(with_cause) {
         Ok(CheckOutcome::Passed) if action == "start" => write_state(&marker, ""),
         Ok(CheckOutcome::Passed) => ocf::OK,
         // Neither a restart nor a move would help. The first monitor reports the problem.
@@ -175,14 +181,18 @@ impl Start {
     }
 }
 
+fn failed_part(params: &Params) -> Option<String> {
+    let (units, began) = (params.word("units")?.split_whitespace(), Instant::now());
+    let mut units = units.take_while(|_| began.elapsed() < SYSTEMD_LIMIT);
+    units.find_map(|it| unit::failed_part(&systemd::unit_name(it), SYSTEMD_LIMIT))
+}
+
 /// A unit that was restarted outside the cluster, and may still need time for its first answer.
 fn restarted_unit<'a>(params: &'a Params, marker: &Path) -> Option<&'a str> {
-    // The monitor has 2 s left.
-    const LIMIT: Duration = Duration::from_millis(300);
     let (start, began) = (Start::read(marker)?, Instant::now());
     let units = params.word("units")?.split_whitespace();
-    units.take_while(|_| began.elapsed() < LIMIT).find(|it| {
-        let started = unit::started_at_us(&systemd::unit_name(it), LIMIT);
+    units.take_while(|_| began.elapsed() < SYSTEMD_LIMIT).find(|it| {
+        let started = unit::started_at_us(&systemd::unit_name(it), SYSTEMD_LIMIT);
         started.is_some_and(|at| start.allows_for(at, unit::monotonic_us()))
     })
 }
