@@ -53,5 +53,17 @@ pub fn list(cib: &Element, journal: impl FnOnce() -> Option<Journal>) -> Vec<Lef
             is_expired: moves::is_expired(constraint),
         })
     };
-    all.filter(|it| moves::is_temporary(it)).filter_map(leftover).collect()
+    let of_job = of_move_job(cib);
+    all.filter(|it| moves::is_temporary(it) && of_job.iter().all(|own| own.id() != it.id()))
+        .filter_map(leftover)
+        .collect()
+}
+
+/// The constraints that the job of a move removes by itself. `plans::jobs::relocation` stores them.
+fn of_move_job(cib: &Element) -> Vec<Element> {
+    let job = status::jobs::states(cib).find(|it| it.0 == cib::jobs::Kind::Move.name());
+    let state: serde_json::Value =
+        job.and_then(|it| serde_json::from_str(it.2).ok()).unwrap_or_default();
+    let texts = state["constraints"].as_array().into_iter().flatten();
+    texts.filter_map(|it| xml::parse(it.as_str()?).ok()).collect()
 }

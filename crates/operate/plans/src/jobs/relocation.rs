@@ -176,6 +176,8 @@ mod tests {
         let proposal = propose(&host, &cib, vec![op], Force::No, &|| false)?;
         let committed = cib::merge::merge(&proposal.read, &proposal.wanted, &cib).unwrap();
         let job = Relocation::of(&committed).unwrap().unwrap();
+        let leftovers = |cib| admin::leftovers::list(cib, || None);
+        assert_eq!(leftovers(&committed), leftovers(&cib), "the status advises a clear");
         assert!(matches!(job.next(&snapshot(&committed)), Step::Wait(_)));
         let idle = ClusterSnapshot { idle_for: Some(QUIET), ..snapshot(&settled(&committed, &[])) };
         let Step::Change(_, end) = job.next(&idle) else { panic!("the move does not end") };
