@@ -195,6 +195,7 @@ fn report(
         std::sync::Arc::unwrap_or_clone(readiness),
         (&state.cib, &after),
         &predicted.forecast.placement,
+        &[],
     );
     let is_requested =
         |step: &&String| ["clear ", "restart ", "fence "].iter().any(|it| step.starts_with(it));

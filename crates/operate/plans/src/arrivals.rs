@@ -8,17 +8,25 @@ use xml::Element;
 
 use crate::error::{Error, ErrorKind, Result};
 
-/// `placement` is the result of the change. Also lists the nodes whose readiness is unknown.
+/// `placement` is the result of the change, which also restarts the resources `restarted`. Also lists
+/// the nodes whose readiness is unknown.
 pub fn check(
     readiness: Readiness,
     (before, after): (&Element, &Element),
     placement: &Placement,
+    restarted: &[&str],
 ) -> Vec<Problem> {
     if readiness.hosts.is_empty() {
         return Vec::from_iter(rules::of_late_nodes(&readiness));
     }
-    let was = View::new(before.clone(), clock::now(), None).sched.placement();
-    rules::of_arrivals(readiness.valid_for(before, after).judge(&was, clock::now()), placement)
+    let view = View::new(before.clone(), clock::now(), None);
+    let (was, readiness) = (view.sched.placement(), readiness.valid_for(before, after));
+    let judge = readiness.judge(&was, clock::now());
+    let mut found = rules::of_arrivals(&view, judge, placement);
+    if !restarted.is_empty() {
+        found.extend(rules::of_restarts(&view, judge, restarted));
+    }
+    found
 }
 
 /// # Errors
@@ -44,7 +52,7 @@ mod tests {
     fn a_request_without_any_answer_warns_and_does_not_refuse() {
         let cib = xml::parse("<cib/>").unwrap();
         let silent = Readiness { late: vec!["a".into()], ..Readiness::default() };
-        let found = check(silent, (&cib, &cib), &Placement::default());
+        let found = check(silent, (&cib, &cib), &Placement::default(), &[]);
         assert!(found[0].text.starts_with("The readiness of a is unknown"), "{found:?}");
         assert!(require_ready(&found).is_ok());
     }

@@ -218,10 +218,15 @@ pub fn propose(
         found.extend(crate::warnings::untested(&forecast.end.state, &objects));
     }
     found.extend(more);
-    let is_move = ops.iter().any(|op| matches!(op, Op::Relocate { .. } | Op::Drain { .. }));
+    let is_restart = ops.iter().any(|op| matches!(op, Op::Restart { .. }));
+    let needs_ready =
+        is_restart || ops.iter().any(|op| matches!(op, Op::Relocate { .. } | Op::Drain { .. }));
+    let restarted = summary.in_the_end.iter().filter(|it| is_restart && it.what == "restarts");
+    let restarted = Vec::from_iter(restarted.map(|it| it.resource.as_str()));
+    let readiness = host.readiness(needs_ready);
     let arrivals =
-        crate::arrivals::check(host.readiness(is_move), (real, &wanted), &forecast.placement);
-    if is_move && force == Force::No {
+        crate::arrivals::check(readiness, (real, &wanted), &forecast.placement, &restarted);
+    if needs_ready && force == Force::No {
         crate::arrivals::require_ready(&arrivals)?;
     }
     found.extend(arrivals);

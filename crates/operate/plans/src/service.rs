@@ -6,6 +6,7 @@
 pub mod files;
 mod group;
 mod parts;
+pub mod ready_command;
 pub mod survey;
 #[cfg(test)]
 mod tests;

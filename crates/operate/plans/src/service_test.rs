@@ -104,7 +104,7 @@ impl Preview {
             if let Some(why) = moved.plan.unmet.iter().cloned().chain(stopped).next() {
                 return Err(cannot(&Finding::new(node, why)));
             }
-            let found = arrivals::check(readiness.clone(), (cib, cib), &moved.placement);
+            let found = arrivals::check(readiness.clone(), (cib, cib), &moved.placement, &[]);
             if force == Force::No {
                 arrivals::require_ready(&found)?;
             }

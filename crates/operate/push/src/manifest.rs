@@ -7,8 +7,8 @@ use std::time::Duration;
 use agents::builtin::HEALTH_CHECK;
 use agents::systemd::unit_name;
 use plans::ClusterSnapshot;
-use plans::service::Parts;
 use plans::service::files::FileSet;
+use plans::service::{Parts, ready_command};
 use scheduler::candidates::{Candidate, candidates};
 use serde::{Deserialize, Serialize};
 use status::model::build;
@@ -16,9 +16,6 @@ use status::model::build;
 use crate::Result;
 use crate::entry::Content;
 use crate::scan::{Scope, Tree};
-
-/// As for the checks of readiness.
-const COMMAND_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// What a node needs to know about the service.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -55,16 +52,13 @@ impl Service {
         let readiness = element
             .descendants()
             .find(|it| it.name() == "op" && it.get("name") == Some("readiness"));
-        let timeout_ms = readiness.and_then(|it| base::interval::parse_ms(it.get("timeout")?).ok());
         let files = Some(FileSet::new(&parts.files)).filter(|it| !it.paths.is_empty())?;
         let units = parts.units.iter().map(|it| unit_name(it));
         Some(Service {
             name: name.into(),
             scope: Scope { files, mounts: mounts.collect() },
             ready_command: parts.ready_command,
-            command_timeout: timeout_ms
-                .filter(|it| *it > 0)
-                .map_or(COMMAND_TIMEOUT, |it| Duration::from_millis(it.into())),
+            command_timeout: ready_command::timeout_of(readiness),
             mount: of_type("Filesystem").find(is_own).and_then(folder),
             units: units.filter(|it| it.ends_with(".service")).collect(),
             check: of_type(HEALTH_CHECK).find(is_own).map(|it| it.params.clone()),

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::path::Path;
 
-use plans::jobs::push::{Action, PushId, Task, TaskResult};
+use plans::jobs::push::{Action, PushId, Task, TaskError, TaskResult};
 
 use crate::difference::{self, Change};
 use crate::entry::Entry;
@@ -28,17 +28,19 @@ pub fn perform(store: &Store, Task { push: id, action }: Task) -> TaskResult {
         Action::Keep if store.has(id, Item::Checked) => {
             let Manifest { service, serial, .. } = store.read_json(id, Item::Manifest)?;
             store.set_serial(&service.name, serial)?;
-            store.delete(id).map(|()| None)
+            store.delete(id)?;
+            Ok(None)
         }
         Action::Keep => {
             perform(store, Task { push: id, action: Action::Restore })?;
-            Err("it has restored its old files".into())
+            Err(String::from("it has restored its old files").into())
         }
         Action::Restore => {
             if store.has(id, Item::Begun) {
                 Stored::read(store, id)?.restore()?;
             }
-            store.delete(id).map(|()| None)
+            store.delete(id)?;
+            Ok(None)
         }
     }
 }
@@ -123,7 +125,7 @@ impl Stored<'_> {
             verify::reload_systemd()?;
         }
         units.reload(self.service())?;
-        units.watch(self.service())?;
+        units.watch(self.service()).map_err(|why| TaskError { why, is_service_down: true })?;
         Ok(match units.without_reload.join(", ") {
             _ if units == Units::default() => {
                 Some("No unit runs there, so nothing was reloaded.".into())
@@ -133,7 +135,8 @@ impl Stored<'_> {
         })
     }
 
-    /// Leaves a file alone that an administrator or a program has changed since. The node may have been off for days.
+    /// Leaves a file alone that an administrator or a program has changed since. The node may have
+    /// been off for days.
     fn restore(&self) -> Result<()> {
         if !self.store.has(self.id, Item::Begun) {
             return Ok(());

@@ -5,7 +5,7 @@ use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, symlink};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use plans::jobs::push::{Action, PushId, Task, TaskResult};
+use plans::jobs::push::{Action, PushId, Task};
 use plans::service::files::{FILES_MAX, FileSet};
 
 use crate::entry::Entries;
@@ -89,8 +89,8 @@ impl Node {
         Ok((manifest.tree.entries, offer))
     }
 
-    fn perform(&self, action: Action) -> TaskResult {
-        perform(&self.store, Task { push: ID, action })
+    fn perform(&self, action: Action) -> Result<Option<String>> {
+        perform(&self.store, Task { push: ID, action }).map_err(|it| it.why)
     }
 
     fn text(&self, name: &str) -> String {

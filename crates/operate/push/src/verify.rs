@@ -5,8 +5,8 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use agents::builtin::HEALTH_CHECK;
-use agents::call::Command;
-use agents::{AgentDirs, AgentName, Call, Class, Ended, ExecStatus};
+use agents::{AgentDirs, AgentName, Call, Class, ExecStatus};
+use plans::service::ready_command::{self, Outcome};
 use programs::Program;
 
 use crate::{Result, Service};
@@ -53,17 +53,15 @@ pub fn ready_command(service: &Service) -> Result<Option<String>> {
             "The ready command has not run, because {folder} is not mounted."
         )));
     }
-    let ran =
-        agents::run::command(&Command::new("/bin/sh", &["-c", line]), service.command_timeout);
+    let ran = ready_command::run(line, service.command_timeout);
     let output = format!("{}\n{}", ran.stdout, ran.stderr);
-    let how = match ran.ended {
-        Ended::Exited(0) => return Ok(None),
-        Ended::Exited(_) if output.contains("Cannot assign requested address") => {
+    let how = match ran.outcome {
+        Outcome::Passed => return Ok(None),
+        Outcome::NeedsAddress => {
             return Ok(Some("The ready command needs an address of another node.".into()));
         }
-        Ended::Exited(status) => format!("fails with status {status}"),
-        Ended::Signaled(signal) => format!("ends by signal {signal}"),
-        _ => format!("does not finish in {} s", service.command_timeout.as_secs()),
+        Outcome::Failed(how) => how,
+        Outcome::TimedOut => format!("does not finish in {} s", service.command_timeout.as_secs()),
     };
     Err(format!("the ready command {how}{}", quote(service, &output)))
 }

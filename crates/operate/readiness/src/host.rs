@@ -48,8 +48,8 @@ pub(crate) fn check(round: &mut Round, is_requested: bool) -> Option<Host> {
     results.end_round();
     // Without the file, the next round runs the programs again.
     let _ = state::store(RESULTS, &results);
-    let lost_answers = reach::check(round, &all);
-    for (id, note) in failed_tests(&round.view.cib, &round.node).into_iter().chain(lost_answers) {
+    found.lost_answers = reach::check(round, &all);
+    for (id, note) in failed_tests(&round.view.cib, &round.node) {
         found.resources.entry(id).and_modify(|notes| notes.push(note));
     }
     if !round.is_remote() {
@@ -57,6 +57,7 @@ pub(crate) fn check(round: &mut Round, is_requested: bool) -> Option<Host> {
     }
     let notes = found.resources.values_mut().flatten().chain(&mut found.rejoin);
     let mut notes = Vec::from_iter(notes.chain(&mut found.alerts));
+    notes.extend(found.lost_answers.values_mut().map(|it| &mut it.note));
     notes.sort_by_key(|it| it.verdict);
     round.mask(notes.into_iter());
     Some(found)

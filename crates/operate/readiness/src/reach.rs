@@ -2,13 +2,13 @@
 //!
 //! In some networks a standby never gets an answer. So only the loss of one is reported.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use agents::builtin::{Endpoint, HEALTH_CHECK};
 use status::problems::{is_serving, services};
 use status::readiness::CheckResult::Risk;
-use status::readiness::Note;
+use status::readiness::LostAnswer;
 
 use crate::round::Round;
 use crate::{Resource, state};
@@ -28,7 +28,7 @@ fn server(round: &Round, id: &str) -> Option<String> {
 }
 
 /// By the id of the check.
-pub(crate) fn check(round: &mut Round, all: &[Resource]) -> Vec<(String, Note)> {
+pub(crate) fn check(round: &mut Round, all: &[Resource]) -> BTreeMap<String, LostAnswer> {
     let is_shared = |it: &&Resource| {
         let endpoint = || Endpoint::of(&it.config.params.iter().collect()).ok().flatten();
         it.kind() == HEALTH_CHECK && it.is_ours() && endpoint().is_some_and(|it| it.is_shared())
@@ -64,7 +64,7 @@ pub(crate) fn check(round: &mut Round, all: &[Resource]) -> Vec<(String, Note)> 
     let _ = state::store(STATE, &answered);
     // The service may have stopped or moved meanwhile.
     if lost.is_empty() || round.update().is_none() {
-        return Vec::new();
+        return BTreeMap::new();
     }
     lost.retain(|(id, node, _)| server(round, id).as_ref() == Some(node));
     let note = |(id, node, why): (&str, String, String)| {
@@ -72,7 +72,7 @@ pub(crate) fn check(round: &mut Round, all: &[Resource]) -> Vec<(String, Note)> 
             "the service runs on {node}, but no longer answers at its address ({why}); check the \
              firewall and the routes"
         );
-        (id.to_owned(), Risk.note(text))
+        (id.to_owned(), LostAnswer { server: node, note: Risk.note(text) })
     };
     lost.into_iter().map(note).collect()
 }

@@ -6,10 +6,8 @@ use agents::{AgentName, Class};
 use plans::service::files::FileSet;
 use scheduler::Input;
 use scheduler::candidates::{Candidate, candidates};
-use scheduler::text::{parse_bool, parse_ms};
+use scheduler::text::parse_bool;
 use xml::Element;
-
-const DEFAULT_TIMEOUT: Duration = Duration::from_secs(20);
 
 pub struct Resource {
     pub config: Candidate,
@@ -46,16 +44,13 @@ impl Options {
         let pairs = sets.flat_map(Element::children);
         let pairs = Vec::from_iter(pairs.filter_map(|it| it.get("name").zip(it.get("value"))));
         let get = |name| pairs.iter().find(|it| it.0 == name).map(|it| it.1.trim());
-        let timeout_ms = op.and_then(|it| u32::try_from(parse_ms(it.get("timeout")?)?).ok());
         let names = pairs.iter().map(|it| it.0.to_owned());
         Options {
             is_enabled: op.and_then(|it| parse_bool(it.get("enabled")?)) != Some(false),
             command: get("command").filter(|it| !it.is_empty()).map(str::to_owned),
             files: FileSet::new(&plans::service::files_in(get("files").unwrap_or_default())),
             validates: get("validate").and_then(parse_bool) == Some(true),
-            timeout: timeout_ms
-                .filter(|it| *it > 0)
-                .map_or(DEFAULT_TIMEOUT, |it| Duration::from_millis(it.into())),
+            timeout: plans::service::ready_command::timeout_of(op),
             unknown: names
                 .filter(|it| !matches!(&**it, "command" | "files" | "validate"))
                 .collect(),

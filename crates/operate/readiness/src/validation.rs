@@ -5,11 +5,11 @@ use std::os::unix::fs::MetadataExt as _;
 use std::time::Duration;
 
 use admin::validate_all;
-use agents::call::Command;
 use agents::fence::FenceCall;
 use agents::plugin::FenceProgram;
 use agents::{AgentDirs, Ended};
 use pacemaker_client::account;
+use plans::service::ready_command::{self, Outcome};
 use programs::{Cause, Error, Program};
 use status::readiness::CheckResult::{Fails, Passed, Unchecked};
 use status::readiness::Note;
@@ -41,7 +41,7 @@ pub(crate) fn of_agent(
 
 /// The note names only the program, because the arguments may be secret.
 pub(crate) fn of_command(line: &str, timeout: Duration) -> Note {
-    let ran = agents::run::command(&Command::new("/bin/sh", &["-c", line]), timeout);
+    let ran = ready_command::run(line, timeout);
     let name = line.split_whitespace().find(|it| !it.contains('=')).unwrap_or_default();
     let name = format!("its readiness command ({name})");
     let lines = || ran.stderr.lines().map(str::trim).filter(|it| !it.is_empty());
@@ -50,14 +50,15 @@ pub(crate) fn of_command(line: &str, timeout: Duration) -> Note {
         |it: &&str| ["emerg", "error"].iter().any(|word| it.to_lowercase().contains(word));
     let said = lines().find(is_error).or(lines().next_back()).map(|it| format!(": {it}"));
     let said = said.unwrap_or_default();
-    match ran.ended {
-        Ended::Exited(0) => Passed.note(format!("{name} succeeds")),
-        Ended::Exited(_) if said.contains("Cannot assign requested address") => {
+    match &ran.outcome {
+        Outcome::Passed => Passed.note(format!("{name} succeeds")),
+        Outcome::NeedsAddress => {
             Unchecked.note(format!("{name}, which needs an address of another node"))
         }
-        Ended::Exited(status) => Fails.note(format!("{name} fails with status {status}{said}")),
-        Ended::Signaled(signal) => Fails.note(format!("{name} ends by signal {signal}")),
-        _ => Unchecked.note(format!("{name}, which did not finish in {} s", timeout.as_secs())),
+        Outcome::Failed(how) => Fails.note(format!("{name} {how}{said}")),
+        Outcome::TimedOut => {
+            Unchecked.note(format!("{name}, which did not finish in {} s", timeout.as_secs()))
+        }
     }
 }
 

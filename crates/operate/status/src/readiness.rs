@@ -20,7 +20,9 @@ use xml::Element;
 use crate::model::time::Time;
 pub use answer::{NodeReadiness, ReadyState};
 pub use listing::{Listing, shortened};
-pub use report::{CheckResult, Device, Fencing, Host, Note, Report, Survey, Unit, UnitLimits};
+pub use report::{
+    CheckResult, Device, Fencing, Host, LostAnswer, Note, Report, Survey, Unit, UnitLimits,
+};
 pub use usage::{Access, Account, Port, Usage, UsedPath};
 
 /// An older report no longer shows that a node is ready.

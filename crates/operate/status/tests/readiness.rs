@@ -288,3 +288,27 @@ fn an_active_node_that_has_missed_a_push_is_the_one_that_is_not_ready() {
     let missed = "it has missed a push, and /etc/x differs from that on b";
     assert_eq!([reason("a"), reason("b")], [Some(missed.into()), None]);
 }
+
+#[test]
+fn a_lost_answer_counts_only_while_the_service_stays_on_that_node() {
+    for (server, expected) in [("a", true), ("c", false)] {
+        let mut all = reports("ppp");
+        let lost = LostAnswer { server: server.into(), note: CheckResult::Risk.note("no answer") };
+        all.hosts.get_mut("b").unwrap().found.lost_answers.insert("web".into(), lost);
+        let found = listed(&view(all, USUAL));
+        assert_eq!(found.iter().any(|it| it.0 == Kind::ResourceUnsafe), expected, "{server}");
+    }
+}
+
+#[test]
+fn only_a_start_that_would_fail_on_the_active_node_prevents_a_restart() {
+    for (letters, restarted, count) in
+        [("fpp", "web", 1), ("pff", "web", 0), ("122", "web", 0), ("fpp", "db", 0)]
+    {
+        let view = view(reports(letters), USUAL);
+        let placement = view.sched.placement();
+        let judge = view.readiness.judge(&placement, NOW);
+        let found = status::problems::rules::of_restarts(&view, judge, &[restarted]);
+        assert_eq!(found.len(), count, "{letters}: {found:?}");
+    }
+}

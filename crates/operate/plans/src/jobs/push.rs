@@ -7,6 +7,7 @@
 //! that fails never waits for a node that is off.
 
 mod participant;
+mod rescue;
 #[cfg(test)]
 mod tests;
 
@@ -47,9 +48,22 @@ pub struct Task {
     pub action: Action,
 }
 
-/// With success, a sentence about what the node has left out, if anything. The error is a clause,
-/// which may be followed by lines that a program has printed.
-pub type TaskResult = std::result::Result<Option<String>, String>;
+/// With success, a sentence about what the node has left out, if anything.
+pub type TaskResult = std::result::Result<Option<String>, TaskError>;
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct TaskError {
+    /// A clause, which may be followed by lines that a program has printed.
+    pub why: String,
+    /// The service has accepted the reload, and has then stopped or failed its check.
+    pub is_service_down: bool,
+}
+
+impl From<String> for TaskError {
+    fn from(why: String) -> TaskError {
+        TaskError { why, is_service_down: false }
+    }
+}
 
 /// How far a node is.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -106,6 +120,9 @@ pub struct Push {
     /// The node that the files come from is the first.
     pub targets: Vec<Target>,
     pub stage: Stage,
+    /// The node on which the service is down, and has no old files to return to.
+    #[serde(default)]
+    pub down_on: Option<String>,
     /// If it was down, the files may be its repair, so its failures do not count against them.
     was_running: bool,
     known_failures: Vec<String>,
@@ -194,6 +211,7 @@ impl Push {
             service: service.into(),
             targets,
             stage: Stage::Copying,
+            down_on: None,
             was_running: is_running(snapshot, service),
             known_failures: failures(snapshot, service).into_iter().map(|it| it.0).collect(),
             limit_s,
@@ -309,8 +327,29 @@ impl Push {
             && !snapshot.has_passed(self.deadline, self.limit_s)
         {
             true => Step::Wait(format!("the nodes to {verb} files")),
-            false => Step::edit(snapshot, Push::remove),
+            false => Step::Change(Vec::new(), self.ended(snapshot)),
         }
+    }
+
+    /// The CIB without the record. If the service is still [down](Self::down_on), it moves to a node
+    /// that has restored its old files.
+    fn ended(&self, snapshot: &ClusterSnapshot) -> Element {
+        let mut cib = snapshot.cib.clone();
+        Push::remove(&mut cib);
+        let is_down =
+            self.down_on.as_ref().is_some_and(|it| is_active(snapshot, &self.service, it));
+        if !is_down || !Push::may_write(&snapshot.cib, "constraints") {
+            return cib;
+        }
+        let restored =
+            self.targets.iter().filter(|it| it.has_changes && it.progress == Progress::Done);
+        rescue::with_move(
+            snapshot,
+            &cib,
+            (&self.service, &parts(snapshot, &self.service)),
+            restored.map(|it| &*it.node),
+        )
+        .unwrap_or(cib)
     }
 
     fn next_copy(&self, snapshot: &ClusterSnapshot) -> Step {
@@ -380,8 +419,9 @@ impl Push {
         let mut job = old.clone();
         let own = job.targets.iter_mut().find(|it| it.node == node && it.is_open())?;
         match (&old.stage, task.action, result.clone()) {
-            (Stage::Copying, Action::Install | Action::Activate, Err(why)) => {
-                job.stage = Stage::Undoing(format!("on {node}, {why}"));
+            (Stage::Copying, Action::Install | Action::Activate, Err(error)) => {
+                job.down_on = (error.is_service_down && !own.has_changes).then(|| node.into());
+                job.stage = Stage::Undoing(format!("on {node}, {}", error.why));
             }
             (Stage::Copying, Action::Install, Ok(remark)) if !own.has_new_files() => {
                 (own.progress, own.remark) = (Progress::Installed, remark);
@@ -391,7 +431,8 @@ impl Push {
             }
             (Stage::Keeping, Action::Keep, result)
             | (Stage::Undoing(_), Action::Restore, result) => {
-                own.progress = result.map_or_else(Progress::Failed, |_| Progress::Done);
+                own.progress =
+                    result.map_or_else(|it| Progress::Failed(it.why), |_| Progress::Done);
             }
             _ => {}
         }

@@ -91,6 +91,13 @@ impl<'a> Name<'a> {
         self.parts.service(self.id)
     }
 
+    /// The name of its service, if `quorate service add` has named it after that. An id that an
+    /// administrator has chosen says more.
+    pub fn chosen(self) -> &'a str {
+        let is_prefix = |it: &&str| self.id.strip_prefix(it).is_some_and(|it| it.starts_with('-'));
+        self.service().filter(is_prefix).unwrap_or(self.id)
+    }
+
     /// `quorate service VERB NAME`, if it is part of a service.
     pub fn verb(self, verb: &str) -> Option<String> {
         Some(format!("quorate service {verb} {}", shell_word(self.service()?)))

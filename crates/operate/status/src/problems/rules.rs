@@ -19,7 +19,7 @@ mod silenced;
 pub(super) use fencing::no_fence_device;
 pub use fencing::{of_node, of_risk};
 pub use options::{INVALID_VALUE, invalid_values, of_message};
-pub use readiness::{of_arrivals, of_late_nodes, of_rejoin, of_resource_risk};
+pub use readiness::{of_arrivals, of_late_nodes, of_rejoin, of_resource_risk, of_restarts};
 pub use resources::unknown_node;
 pub use silenced::silencing_command;
 

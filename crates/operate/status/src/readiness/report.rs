@@ -97,6 +97,9 @@ pub struct Host {
     /// By resource, for the units that run on the node.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub usage: BTreeMap<String, Usage>,
+    /// By the id of a service's check.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub lost_answers: BTreeMap<String, LostAnswer>,
     /// The alerts whose program the node cannot run.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub alerts: Vec<Note>,
@@ -109,6 +112,14 @@ pub struct Host {
     /// By the id of the question.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub surveys: BTreeMap<String, Survey>,
+}
+
+/// A service no longer answers this standby at its address.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct LostAnswer {
+    /// The node that ran the service then.
+    pub server: String,
+    pub note: Note,
 }
 
 impl Host {

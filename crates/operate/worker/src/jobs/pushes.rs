@@ -6,7 +6,7 @@ use std::thread;
 
 use plans::Error;
 use plans::jobs::Watch;
-use plans::jobs::push::{Participant, Task, TaskResult, Work};
+use plans::jobs::push::{Participant, Task, TaskError, TaskResult, Work};
 use push::Store;
 use qb::mainloop::now;
 
@@ -58,7 +58,7 @@ impl Pushes {
         };
         match thread::Builder::new().name("push".into()).spawn(run) {
             Ok(_) => self.running = Some(result),
-            Err(error) => self.end(Err(format!("cannot start a thread: {error}"))),
+            Err(error) => self.end(Err(format!("cannot start a thread: {error}").into())),
         }
     }
 
@@ -66,12 +66,14 @@ impl Pushes {
         match self.running.as_ref().map(Receiver::try_recv) {
             None | Some(Err(TryRecvError::Empty)) => {}
             Some(Ok(result)) => self.end(result),
-            Some(Err(TryRecvError::Disconnected)) => self.end(Err("its worker has failed".into())),
+            Some(Err(TryRecvError::Disconnected)) => {
+                self.end(Err(String::from("its worker has failed").into()))
+            }
         }
     }
 
     fn end(&mut self, result: TaskResult) {
-        if let Err(why) = &result {
+        if let Err(TaskError { why, .. }) = &result {
             base::warning!("A step of `quorate service push` has failed on this node: {why}");
         }
         self.running = None;

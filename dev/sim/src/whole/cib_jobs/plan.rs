@@ -46,10 +46,11 @@ impl Promise {
     }
 
     /// `service test` has no list of steps. It says that it runs the service on each node, and
-    /// which other services move with it.
+    /// which other services move with it. A push says that it moves a service that is down after the
+    /// reload.
     fn may_stop(&self, mix: &Mix, id: &str, node: &str) -> bool {
         let is_moved = id == SERVICE || id == FOLLOWER && mix.follows == Some(Follows::Service);
-        matches!(self.command, Command::TestService) && is_moved
+        matches!(self.command, Command::TestService | Command::Push { is_broken: true }) && is_moved
             || !self.existing.iter().any(|it| it == id)
             || self.forecast.steps.contains(&format!("stop {id} on {node}"))
     }

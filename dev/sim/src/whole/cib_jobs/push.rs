@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use plans::ClusterSnapshot;
-use plans::jobs::push::{Action, Push, PushId, Target, Task, TaskResult};
+use plans::jobs::push::{Action, Push, PushId, Target, Task, TaskError, TaskResult};
 use status::jobs::Job;
 use status::model::{NodeKind, NodeState};
 use xml::Element;
@@ -55,7 +55,9 @@ pub(super) fn begin(
         .nodes
         .iter()
         .filter(|it| (it.kind, it.state) == (NodeKind::Member, NodeState::Online));
-    let targets = online.map(|it| Target::new(&it.name, true)).collect();
+    let targets = online
+        .map(|it| Target::new(&it.name, it.name != snapshot.model.status.seen_from))
+        .collect();
     let id = PushId(2 * u64::from(pid) + u64::from(is_broken));
     let mut cib = snapshot.cib.clone();
     Push::new(snapshot, id, SERVICE, targets, 0).store_as(&mut cib, owner, snapshot.now);
@@ -76,12 +78,12 @@ impl Pushes {
         match action {
             Action::Activate if is_broken(push) => {
                 files.restore(push);
-                return Err("the check fails".into());
+                return Err(TaskError { why: "the check fails".into(), is_service_down: true });
             }
             Action::Activate => _ = self.activated.insert(push),
             Action::Install => {}
             Action::Keep if files.version != Some(push) => {
-                return Err("it has its old files".into());
+                return Err(String::from("it has its old files").into());
             }
             Action::Keep => files.old = None,
             Action::Restore => files.restore(push),

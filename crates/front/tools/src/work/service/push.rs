@@ -16,9 +16,9 @@ use status::jobs::Job;
 use status::model::{NodeKind, NodeState};
 
 use self::transfer::Transfer;
-use super::work::End;
+use super::work::{End, state};
 use crate::output::{Fail, print_best_effort};
-use crate::work::{Console, await_join, confirm, failed, watch};
+use crate::work::{Console, await_join, confirm, failed, relocate, watch};
 
 #[derive(Default, Serialize)]
 struct Report {
@@ -279,7 +279,15 @@ impl Work<'_> {
             let parts = Vec::from_iter(parts.into_iter().filter(|it| it.0).map(|it| it.1));
             (!parts.is_empty()).then(|| format!("on {node}: {}", parts.join(", ")))
         };
-        self.console.section("The cluster will", nodes.into_iter().filter_map(step));
+        let has_old_files =
+            |node: &str| self.report.nodes.get(node).is_some_and(|it| !it.is_empty());
+        let without = nodes.iter().find(|it| is_last(it) && !has_old_files(it));
+        let rescue = without.map(|node| {
+            format!(
+                "if {name} is down after the reload on {node}: move it to a node with the old files"
+            )
+        });
+        self.console.section("The cluster will", nodes.into_iter().filter_map(step).chain(rescue));
         self.console.section("Warnings", self.report.warnings.clone());
     }
 
@@ -310,6 +318,20 @@ impl Work<'_> {
         }
     }
 
+    /// Says what has become of the service that was down on `node`.
+    fn follow_move(&mut self, node: &str) -> Result<String, Fail> {
+        let (name, snapshot) =
+            (self.name, relocate::await_end(self.location, &mut self.console)?.snapshot);
+        Ok(match job::is_active(&snapshot, name, node) {
+            true => {
+                format!("{name} could not move, and may be down on {node}; see `quorate status`.")
+            }
+            false => {
+                format!("{name} was down on {node}, and has left it. {}", state(&snapshot, name))
+            }
+        })
+    }
+
     fn follow(&mut self, watch: &mut Watch, job: Push, here: &str) -> Result<End, Fail> {
         const UNKNOWN: &str =
             "The nodes finish or undo the push; see `quorate jobs` and `quorate status`";
@@ -332,6 +354,8 @@ impl Work<'_> {
             Stage::Copying => Err(failed(format!("the job was removed before its end. {UNKNOWN}"))),
             Stage::Undoing(why) => {
                 self.report.result = End::Reverted;
+                let rescued =
+                    job.down_on.as_ref().map(|node| self.follow_move(node)).transpose()?;
                 let lines = [
                     Some(format!("the push was undone: {why}")),
                     sentence(&done, format!("The old files are on {done}.")),
@@ -341,11 +365,10 @@ impl Work<'_> {
                             "{off} did not confirm, and will restore the old files when online."
                         ),
                     ),
-                    Some(format!("{here} keeps the edited files. Correct them there, and push again.")),
-                    job::is_active(&watch.snapshot, name, here).then(|| format!(
-                        "{name} runs on {here}, and may be down with these files. `quorate service \
-                         move {name} --force` moves it to a node with the old ones."
+                    Some(format!(
+                        "{here} keeps the edited files. Correct them there, and push again."
                     )),
+                    rescued,
                 ];
                 Err(failed(Vec::from_iter(lines.into_iter().flatten().chain(errors)).join("\n")))
             }

@@ -175,8 +175,12 @@ impl Run<'_> {
         let proposal = plans::propose(&self.host, &snapshot.cib, vec![op], Force::No, &|| false)?;
         let stopped = proposal.stopped.iter().map(|it| format!("{it} would stop."));
         let mut reasons = Vec::from_iter(proposal.plan.unmet.iter().cloned().chain(stopped));
-        let found =
-            plans::arrivals::check(readiness, (&snapshot.cib, &snapshot.cib), &proposal.placement);
+        let found = plans::arrivals::check(
+            readiness,
+            (&snapshot.cib, &snapshot.cib),
+            &proposal.placement,
+            &[],
+        );
         reasons.extend(texts(
             found.iter().filter(|it| it.kind == Kind::NotReady && !self.parsed.has("force")),
         ));

@@ -3,17 +3,15 @@
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-use admin::readiness::Scope;
 use plans::jobs::failover_test::active_node;
 use plans::jobs::push::parts;
 use plans::jobs::{QUIET, Watch};
 use plans::service::Parts;
 use plans::{ClusterSnapshot, Local, Op, Plan, Proposal};
-use status::model::{Failure, NodeState, ReadyState, Resource, ResourceRole, ResourceState};
+use status::model::{Failure, NodeState, Resource, ResourceRole, ResourceState};
 
 use super::work::{End, Work, find, state};
 use crate::output::Fail;
-use crate::overview::current_model;
 use crate::work::{FOLLOW_LIMIT, failed, relocate, watch};
 
 /// The state in which a command has succeeded.
@@ -162,23 +160,7 @@ impl Work<'_> {
     pub(super) fn restart(&mut self) -> Result<End, Fail> {
         let (name, snapshot) = (self.name, self.controllable("restart")?.snapshot);
         require_active(&snapshot, name)?;
-        // A broken configuration takes effect only now, so the answer of an earlier round is too old.
-        admin::readiness::refresh(&self.host.0, Scope::Hosts);
-        let model = current_model(&self.host.0)?;
-        let service = find(&model, name)?;
-        let broken = service.readiness.iter().filter(|it| {
-            it.state == ReadyState::NotReady
-                && service.instances.iter().any(|at| at.node == it.node)
-        });
-        if let Some(it) = broken.clone().next().filter(|_| !self.parsed.has("force")) {
-            return Err(failed(format!(
-                "nothing was changed, because {name} might not start again. {} Correct that, or \
-                 repeat with --force.",
-                it.sentence(name)
-            )));
-        }
-        let mut proposal = self.propose(Op::Restart { resource: name.into() })?;
-        proposal.plan.warnings.extend(broken.map(|it| it.sentence(name)));
+        let proposal = self.propose(Op::Restart { resource: name.into() })?;
         let change = format!("stop {name}, and start it again");
         self.perform(&proposal, change, &format!("Restart {name}?"), Goal::Running)
     }

@@ -27,6 +27,8 @@ struct Run {
     hosts: [Host; 3],
     /// The ready command fails there with the new files.
     broken: Option<usize>,
+    /// On the active node, it is the check that fails instead.
+    fails_check: bool,
     seconds: u32,
     began: Time,
     tasks: Vec<String>,
@@ -46,7 +48,16 @@ impl Run {
         let (mut cib, began) = (cib, Time::now());
         let last = Push::new(&snapshot(&cib), ID, "web", targets, 20);
         last.store_as(&mut cib, "root on n1", began);
-        Run { cib, hosts: Default::default(), broken, seconds: 0, began, tasks: Vec::new(), last }
+        Run {
+            cib,
+            hosts: Default::default(),
+            broken,
+            fails_check: false,
+            seconds: 0,
+            began,
+            tasks: Vec::new(),
+            last,
+        }
     }
 
     fn snapshot(&self) -> ClusterSnapshot {
@@ -87,7 +98,9 @@ impl Run {
             match task.action {
                 Action::Install | Action::Activate if self.broken == Some(at) => {
                     host.restore();
-                    result = Err("the ready command fails".into());
+                    let is_service_down = task.action == Action::Activate && self.fails_check;
+                    result =
+                        Err(TaskError { why: "the ready command fails".into(), is_service_down });
                 }
                 Action::Install | Action::Activate => host.is_checked = true,
                 Action::Keep => host.saved = None,
@@ -251,4 +264,34 @@ fn a_power_cut_at_any_step_ends_in_one_version() {
         }
     }
     assert_eq!(ends, [(false, 0), (true, 1), (true, 2)].into());
+}
+
+#[test]
+fn a_service_that_is_down_with_the_edited_files_moves_to_a_node_with_old_ones() {
+    let on_source = SERVICE.replace("10: n2", "10: n1");
+    let pinned = format!("{on_source}\nlocation cli-prefer-web web inf: n1");
+    let alone = format!("{on_source}\nlocation a web -inf: n2\nlocation b web -inf: n3");
+    for (cluster, broken, fails_check, expected) in [
+        (on_source.clone(), 0, true, "n2"),
+        (format!("{on_source}\nlocation a web -inf: n2"), 0, true, "n3"),
+        // A reload that fails leaves the service running.
+        (on_source, 0, false, "n1"),
+        (pinned, 0, true, "n1"),
+        (alone, 0, true, "n1"),
+        // That node has restored its old files, and reloaded them.
+        (SERVICE.into(), 1, true, "n2"),
+    ] {
+        let mut run = Run { fails_check, ..Run::new(running(&cluster), Some(broken)) };
+        let constraints = |cib: &Element| cib.at(&["configuration", "constraints"]).cloned();
+        let before = constraints(&run.cib);
+        run.finish(1);
+        assert!(run.with_new_files().is_empty(), "{cluster}");
+        let (end, _) = crate::fixture::finished(&run.cib);
+        assert_eq!(
+            snapshot(&end).model.resource("app").unwrap().instances[0].node,
+            expected,
+            "{cluster}"
+        );
+        assert_eq!(constraints(&end), before, "{cluster}");
+    }
 }

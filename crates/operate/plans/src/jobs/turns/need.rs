@@ -151,7 +151,8 @@ pub fn unready(
     let placement = standby::placement_without(snapshot, node).unwrap_or_default();
     let rejoin =
         problems::rules::of_rejoin(&readiness, node, CheckResult::Fails).filter(|_| reboots);
-    let mut found = crate::arrivals::check(readiness, (&snapshot.cib, &snapshot.cib), &placement);
+    let mut found =
+        crate::arrivals::check(readiness, (&snapshot.cib, &snapshot.cib), &placement, &[]);
     found.extend(rejoin);
     found
 }

@@ -2,15 +2,17 @@
 
 use std::collections::BTreeMap;
 
+use scheduler::unready::Unready;
 use scheduler::whatif::Placement;
 
 use super::{Checker, Setup};
 use crate::View;
 use crate::incident::time_of_day;
 use crate::model::ReadyState;
+use crate::problems::naming::Parts;
 use crate::problems::table::{Finding, names, row};
 use crate::problems::{Kind, Level, Problem, Service, Severity, Subject, services};
-use crate::readiness::{CheckResult, Judge, Note, Readiness, joined};
+use crate::readiness::{CheckResult, Judge, LostAnswer, Note, Readiness, joined};
 
 const CHECK_AGAIN: &str = "quorate doctor";
 
@@ -54,7 +56,9 @@ fn not_ready(level: Level, id: &str, text: String) -> Problem {
 pub(super) fn takeovers(Setup { view, .. }: &Setup<'_>, checker: Checker) -> Vec<Problem> {
     let placement = std::cell::LazyCell::new(|| view.sched.placement());
     let (mut found, mut ready, mut unknown) = (Vec::new(), Vec::new(), Vec::new());
+    let parts = std::cell::LazyCell::new(|| Parts::of(&view.sched));
     for Service { id, instances, failures, .. } in &checked_services(view) {
+        let name = parts.name(id).chosen();
         let judge = view.readiness.judge(&placement, view.now);
         let nodes = online(view).filter(|node| !view.readiness.is_banned(id, node));
         let answers = Vec::from_iter(nodes.map(|node| judge.answer(id, node)));
@@ -70,8 +74,10 @@ pub(super) fn takeovers(Setup { view, .. }: &Setup<'_>, checker: Checker) -> Vec
         let problem = merged(causes.into_iter().map(|((is_active, why), nodes)| {
             let (nodes, why) = (names(&nodes), why.as_deref().unwrap_or_default());
             let text = match is_active {
-                true => format!("{id} is active on {nodes}, but lacks what it needs there: {why}."),
-                false => format!("{nodes} cannot run {id}: {why}."),
+                true => {
+                    format!("{name} is active on {nodes}, but lacks what it needs there: {why}.")
+                }
+                false => format!("{nodes} cannot run {name}: {why}."),
             };
             not_ready(if is_urgent { Level::Act } else { Level::Watch }, id, text)
         }));
@@ -99,33 +105,68 @@ pub(super) fn takeovers(Setup { view, .. }: &Setup<'_>, checker: Checker) -> Vec
 }
 
 /// The starts and promotions of a plan on nodes that are not known to be ready.
-pub fn of_arrivals(judge: Judge<'_>, after: &Placement) -> Vec<Problem> {
-    let all = judge.arrivals(after).into_iter().map(|(id, answer)| match answer.state {
-        ReadyState::NotReady => not_ready(Level::Watch, id, answer.sentence(id)),
-        _ => Problem::note(Kind::Readiness, answer.sentence(id)),
+pub fn of_arrivals(view: &View, judge: Judge<'_>, after: &Placement) -> Vec<Problem> {
+    let parts = Parts::of(&view.sched);
+    let all = judge.arrivals(after).into_iter().map(|(id, answer)| {
+        let text = answer.sentence(parts.name(id).chosen());
+        match answer.state {
+            ReadyState::NotReady => not_ready(Level::Watch, id, text),
+            _ => Problem::note(Kind::Readiness, text),
+        }
     });
     all.collect()
 }
 
+/// The resources of `restarted` that would not start again on their node.
+pub fn of_restarts(view: &View, judge: Judge<'_>, restarted: &[&str]) -> Vec<Problem> {
+    let (parts, placement) = (Parts::of(&view.sched), view.sched.placement());
+    let mut all = judge.unready();
+    all.retain(|it| {
+        it.fails_to_start
+            && restarted.contains(&&*it.resource)
+            && placement.of(&it.resource).iter().any(|at| at.0 == it.node)
+    });
+    let problem = |Unready { resource, node, why, .. }| {
+        let name = parts.name(&resource).chosen();
+        not_ready(
+            Level::Watch,
+            &resource,
+            format!("{name} would not start again on {node}: {why}."),
+        )
+    };
+    all.into_iter().map(problem).collect()
+}
+
 pub fn of_resource_risk(id: &str, nodes: &[String], note: &Note) -> Problem {
+    risk(id, id, nodes, note)
+}
+
+fn risk(id: &str, name: &str, nodes: &[String], note: &Note) -> Problem {
     let kind =
         if note.verdict == CheckResult::Hint { Kind::NotPrepared } else { Kind::ResourceUnsafe };
-    let text = format!("{id} on {}: {}.", names(nodes), note.text);
+    let text = format!("{name} on {}: {}.", names(nodes), note.text);
     let problem = row(Level::Watch, kind, Subject::Resource(id.into()), text);
     warning(problem.help("Correct this, then check again.").command(CHECK_AGAIN, None))
 }
 
 fn resource_notes(view: &View, verdict: CheckResult) -> impl Iterator<Item = Problem> {
     let placement = std::cell::LazyCell::new(|| view.sched.placement());
-    checked_services(view).into_iter().filter_map(move |Service { id, .. }| {
+    let parts = std::cell::LazyCell::new(|| Parts::of(&view.sched));
+    checked_services(view).into_iter().filter_map(move |Service { id, failures, .. }| {
         let judge = view.readiness.judge(&placement, view.now);
         let of = |node| {
-            let own = view.readiness.hosts.get(node)?.found.resources.get(&id)?.iter().cloned();
+            let host = &view.readiness.hosts.get(node)?.found;
+            // The service may have failed or moved since the node asked it.
+            let is_current = |it: &&LostAnswer| {
+                failures.is_empty() && placement.of(&id).iter().any(|at| at.0 == it.server)
+            };
+            let lost = host.lost_answers.get(&id).filter(is_current).map(|it| it.note.clone());
+            let own = host.resources.get(&id)?.iter().cloned().chain(lost);
             Some(own.chain(judge.differences(&id, node)).map(move |it| (node, it)))
         };
         let notes =
             by_value(online(view).filter_map(of).flatten().filter(|it| it.1.verdict == verdict));
-        merged(notes.iter().map(|(note, nodes)| of_resource_risk(&id, nodes, note)))
+        merged(notes.iter().map(|(note, nodes)| risk(&id, parts.name(&id).chosen(), nodes, note)))
     })
 }
 
