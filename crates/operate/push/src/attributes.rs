@@ -154,13 +154,15 @@ impl Attributes {
             }
         }
         fs::fchmod(file, Mode::from_raw_mode(self.mode))?;
-        // A node without SELinux gives a new file no label.
-        if let Some((wanted, now)) = self.label.as_ref().zip(extended(file, LABEL)?)
-            && *wanted != now
-        {
-            fs::fsetxattr(file, LABEL, wanted, XattrFlags::empty())?;
+        let now = extended(file, LABEL)?;
+        match self.label.as_ref().filter(|it| Some(*it) != now.as_ref()) {
+            Some(wanted) => match fs::fsetxattr(file, LABEL, wanted, XattrFlags::empty()) {
+                // Without SELinux, the file system may not store labels.
+                Err(_) if now.is_none() => Ok(()),
+                result => Ok(result?),
+            },
+            None => Ok(()),
         }
-        Ok(())
     }
 }
 
