@@ -7,9 +7,9 @@ install_nginx() { # MACHINE EXECUTABLE
         on "$1" sh -c 'hostname | tee /var/www/html/index.html >/var/www/html/health && systemctl enable --now nginx'
 }
 
-begin_cluster_with_nginx() { # EXECUTABLE
+begin_cluster_with_nginx() { # EXECUTABLE [INSTALLER]
     machines_begin 3 || exit 1
-    must 'Quorate and nginx are installed' in_parallel 'm1 m2 m3' install_nginx "$1"
+    must 'Quorate and nginx are installed' in_parallel 'm1 m2 m3' "${2:-install_nginx}" "$1"
     add_power_switch
     must 'a cluster is created' on m1 quorate cluster create shop --token 10000 --yes
     must 'm2 joins' as_printed m2 join --yes
