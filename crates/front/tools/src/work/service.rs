@@ -110,7 +110,7 @@ pub fn command() -> Command {
             cli::command("logs", "show what the service's units have logged on all nodes").args(of_logs),
             changing("remove", "stop the service, and delete it", &[]),
             changing("reload", "let the service's units read their configuration again; `push` also copies it to all nodes", &force("reload although the active node is not ready")),
-            changing("push", "copy the service's --files from this node to the others, and reload it", &[flag("force", ' ', "push without a ready command, from a node that has missed a push, or without the nodes that cannot take the files")]),
+            changing("push", "copy the service's --files from this node to the others, and reload it", &[flag("force", ' ', "push without a ready command, from a node that has missed a push, from the active node in maintenance, or without the nodes that cannot take the files")]),
             changing("test", "run the service on each node, and report its downtime", &of_test),
         ])
         .after_help("Example: quorate service add web --unit nginx --address 10.0.0.100/24 --check http://:80/")

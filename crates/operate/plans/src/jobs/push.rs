@@ -182,6 +182,16 @@ pub fn is_running(snapshot: &ClusterSnapshot, service: &str) -> bool {
     !all.is_empty() && all.iter().all(runs)
 }
 
+/// Whether a push could move the service to one of `nodes`, if it were down after the reload.
+pub fn can_rescue<'a>(
+    snapshot: &ClusterSnapshot,
+    service: &str,
+    nodes: impl Iterator<Item = &'a str>,
+) -> bool {
+    rescue::with_move(snapshot, &snapshot.cib, (service, &parts(snapshot, service)), nodes)
+        .is_some()
+}
+
 /// Identifies each failure of the service, and names its node.
 fn failures<'a>(
     snapshot: &'a ClusterSnapshot,

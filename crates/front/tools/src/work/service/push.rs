@@ -101,7 +101,8 @@ impl Work<'_> {
                  or repeat with --force."
             )));
         }
-        self.show_plan(&watch.snapshot, &here, &manifest.service);
+        let rescue = self.rescue(&watch.snapshot, &offers)?;
+        self.show_plan(&watch.snapshot, &here, &manifest.service, rescue);
         if self.parsed.has("plan") {
             return Ok(End::Planned);
         }
@@ -245,6 +246,44 @@ impl Work<'_> {
         all
     }
 
+    /// The plan's step for an active node that has no old files to return to. If the push could not
+    /// move the service from there, it warns or refuses instead.
+    fn rescue(
+        &mut self,
+        snapshot: &ClusterSnapshot,
+        offers: &BTreeMap<String, Offer>,
+    ) -> Result<Option<String>, Fail> {
+        let name = self.name;
+        let (equal, changed): (Vec<_>, Vec<_>) =
+            offers.iter().partition(|it| it.1.difference.is_empty());
+        let active = equal.iter().map(|it| it.0).find(|it| job::is_active(snapshot, name, it));
+        let Some(node) = active.filter(|_| job::is_running(snapshot, name)) else {
+            return Ok(None);
+        };
+        if job::can_rescue(snapshot, name, changed.iter().map(|it| it.0.as_str())) {
+            return Ok(Some(format!(
+                "if {name} is down after the reload on {node}: move it to a node with the old files"
+            )));
+        }
+        let risk = format!(
+            "{node} has no old files to return to. If {name} is down after the reload there"
+        );
+        if snapshot.is_managed(name) {
+            self.report.warnings.push(format!(
+                "{risk}, the push cannot move it, and the cluster recovers it as after any failure."
+            ));
+            return Ok(None);
+        }
+        let risk = format!("{risk}, it stays down, because the cluster does not manage it now.");
+        if !self.parsed.has("force") {
+            return Err(unchanged(format!(
+                "{risk} End the maintenance first, or repeat with --force."
+            )));
+        }
+        self.report.warnings.push(risk);
+        Ok(None)
+    }
+
     fn show_left_out(&self) {
         self.console.section(
             "Left out",
@@ -252,7 +291,13 @@ impl Work<'_> {
         );
     }
 
-    fn show_plan(&self, snapshot: &ClusterSnapshot, here: &str, service: &Service) {
+    fn show_plan(
+        &self,
+        snapshot: &ClusterSnapshot,
+        here: &str,
+        service: &Service,
+        rescue: Option<String>,
+    ) {
         let name = self.name;
         for (node, it) in &self.report.nodes {
             let mut all = [
@@ -279,14 +324,6 @@ impl Work<'_> {
             let parts = Vec::from_iter(parts.into_iter().filter(|it| it.0).map(|it| it.1));
             (!parts.is_empty()).then(|| format!("on {node}: {}", parts.join(", ")))
         };
-        let has_old_files =
-            |node: &str| self.report.nodes.get(node).is_some_and(|it| !it.is_empty());
-        let without = nodes.iter().find(|it| is_last(it) && !has_old_files(it));
-        let rescue = without.map(|node| {
-            format!(
-                "if {name} is down after the reload on {node}: move it to a node with the old files"
-            )
-        });
         self.console.section("The cluster will", nodes.into_iter().filter_map(step).chain(rescue));
         self.console.section("Warnings", self.report.warnings.clone());
     }
