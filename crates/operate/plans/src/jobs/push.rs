@@ -123,6 +123,9 @@ pub struct Push {
     /// The node on which the service is down, and has no old files to return to.
     #[serde(default)]
     pub down_on: Option<String>,
+    /// The administrator has seen that the cluster does not manage the service, and used `--force`.
+    #[serde(default)]
+    pub accepts_unmanaged: bool,
     /// If it was down, the files may be its repair, so its failures do not count against them.
     was_running: bool,
     known_failures: Vec<String>,
@@ -222,6 +225,7 @@ impl Push {
             targets,
             stage: Stage::Copying,
             down_on: None,
+            accepts_unmanaged: false,
             was_running: is_running(snapshot, service),
             known_failures: failures(snapshot, service).into_iter().map(|it| it.0).collect(),
             limit_s,
@@ -299,6 +303,17 @@ impl Push {
             });
         if let Some(other) = active.find(|node| self.open().all(|it| it.node != node.name)) {
             return Some(format!("{service} now runs on {}, which was left out", other.name));
+        }
+        if let Some((active, Action::Activate)) = self.current(snapshot)
+            && !active.has_changes
+            && !self.accepts_unmanaged
+            && !snapshot.is_managed(service)
+        {
+            return Some(format!(
+                "the cluster no longer manages {service}, so it would stay down if it failed after \
+                 the reload on {}. Wait until the cluster manages it again",
+                active.node
+            ));
         }
         snapshot.has_passed(self.deadline, self.limit_s).then(|| match self.current(snapshot) {
             Some((it, _)) => format!(

@@ -277,7 +277,7 @@ impl Work<'_> {
         let risk = format!("{risk}, it stays down, because the cluster does not manage it now.");
         if !self.parsed.has("force") {
             return Err(unchanged(format!(
-                "{risk} End the maintenance first, or repeat with --force."
+                "{risk} Wait until the cluster manages it again, or repeat with --force."
             )));
         }
         self.report.warnings.push(risk);
@@ -337,14 +337,17 @@ impl Work<'_> {
     ) -> Result<Push, Fail> {
         let owner = Local(self.location.clone()).owner();
         let command_s = service.command_timeout.as_secs().try_into().unwrap_or(u32::MAX);
+        // This is still the snapshot of the plan, so `--force` does not cover later maintenance.
+        let accepts_unmanaged = self.parsed.has("force") && !watch.snapshot.is_managed(self.name);
         loop {
             watch.update()?;
             let snapshot = &watch.snapshot;
             require_able(snapshot)?;
-            let (job, mut cib) = (
+            let (mut job, mut cib) = (
                 Push::new(snapshot, transfer.id, self.name, targets.to_vec(), command_s),
                 snapshot.cib.clone(),
             );
+            job.accepts_unmanaged = accepts_unmanaged;
             job.store_as(&mut cib, &owner, snapshot.now);
             // A write that ends with an error may still have succeeded.
             transfer.has_job = true;

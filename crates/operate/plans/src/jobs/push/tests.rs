@@ -295,3 +295,31 @@ fn a_service_that_is_down_with_the_edited_files_moves_to_a_node_with_old_ones() 
         assert_eq!(constraints(&end), before, "{cluster}");
     }
 }
+
+#[test]
+fn maintenance_that_begins_later_keeps_the_reload_from_a_node_without_old_files() {
+    let on_source = SERVICE.replace("10: n2", "10: n1");
+    for change in ["property maintenance-mode=true", "rsc_defaults is-managed=false"] {
+        for (cluster, accepts_unmanaged, is_reloaded) in
+            [(&*on_source, false, false), (&on_source, true, true), (SERVICE, false, true)]
+        {
+            let mut run = Run::new(running(cluster), None);
+            Push { accepts_unmanaged, ..run.last.clone() }.store(&mut run.cib);
+            while run.with_new_files().is_empty() {
+                run.round(1);
+            }
+            let mut next = settled(&load(&run.cib, change), &[]);
+            status::jobs::keep(&run.cib, &mut next);
+            run.cib = next;
+            run.finish(1);
+            let case = format!("{change}, {cluster}: {:?}, {:?}", run.tasks, run.last.stage);
+            assert_eq!(
+                run.tasks.iter().any(|it| it.starts_with("Activate")),
+                is_reloaded,
+                "{case}"
+            );
+            assert_eq!(run.last.stage == Stage::Keeping, is_reloaded, "{case}");
+            assert_eq!(run.with_new_files().is_empty(), !is_reloaded, "{case}");
+        }
+    }
+}
