@@ -1,11 +1,9 @@
-//! Translates an agent action and its parameters into the processes to run.
-//!
-//! Pure: a [`Plan`] is data. Most plans are one process; systemd's start writes a drop-in first.
+//! Translates an agent action and its parameters into the process to run. No I/O: a [`Plan`] is data.
 //!
 //! Source: `spec/agents.md` §2.1–2.4, §3, §4; `spec/pacemaker-cluster.md` §16.2–16.4.
 
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::Duration;
 
 use base::paths;
@@ -70,24 +68,11 @@ impl Command {
     }
 }
 
-/// One step of a plan.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Step {
-    /// Write a small file, creating its directory.
-    Write { path: PathBuf, text: String },
-    /// Remove a file if it exists.
-    Remove(PathBuf),
-    /// Run a process whose failure does not matter.
-    Prepare(Command),
-    /// Run the main process, which determines the plan's outcome.
-    Run(Command),
-}
-
-/// The steps that carry out a [`Call`]. Unrelated to the scheduler's plan.
+/// What carries out a [`Call`]. Unrelated to the scheduler's plan.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Plan {
-    /// The steps in order, and the rules for interpreting the exit status of the [`Step::Run`].
-    Steps(Vec<Step>, Rules),
+    /// A process, and the rules for interpreting its exit status.
+    Run(Command, Rules),
     /// Nothing needs to run: this is the result.
     Done(Outcome),
 }
@@ -99,8 +84,7 @@ impl Plan {
     pub fn outcome_with_output(&self, finished: &Finished, timeout: Duration) -> Outcome {
         let Finished { ended, stdout, stderr } = finished;
         let mut outcome = self.outcome_of(ended, stderr, timeout);
-        if let Plan::Steps(steps, Rules::Builtin) = self
-            && let [Step::Run(agent)] = steps.as_slice()
+        if let Plan::Run(agent, Rules::Builtin) = self
             && let Some(reason) =
                 outcome.reason.as_mut().filter(|it| it.starts_with(COMMAND_FAILED))
         {
@@ -112,8 +96,8 @@ impl Plan {
             let mut quotes = complete.filter_map(|it| quote::last_lines(it, &secrets));
             reason.extend(quotes.next().map(|lines| format!("; output: {lines}")));
         }
-        if let Plan::Steps(steps, Rules::Ocf | Rules::Builtin | Rules::Lsb) = self
-            && let ([Step::Run(agent)], Ended::Exited(code @ 1..)) = (steps.as_slice(), ended)
+        if let Plan::Run(agent, Rules::Ocf | Rules::Builtin | Rules::Lsb) = self
+            && let Ended::Exited(code @ 1..) = ended
             && agent.args.first().is_some_and(|it| QUOTED_ACTIONS.contains(&&**it))
             && outcome.reason.is_none()
             && stderr.len() < base::limits::AGENT_OUTPUT_MAX
@@ -124,10 +108,10 @@ impl Plan {
         outcome
     }
 
-    /// Derives the outcome from how the main process ended.
+    /// Derives the outcome from how the process ended.
     pub fn outcome_of(&self, ended: &Ended, stderr: &str, timeout: Duration) -> Outcome {
         match self {
-            Plan::Steps(_, rules) => outcome_of(*rules, ended, stderr, timeout),
+            Plan::Run(_, rules) => outcome_of(*rules, ended, stderr, timeout),
             Plan::Done(outcome) => outcome.clone(),
         }
     }
@@ -165,7 +149,7 @@ impl Call {
         command.env = self.ocf_environment(agent_dirs);
         let rules =
             if matches!(provider, "quorate" | "pacemaker") { Rules::Builtin } else { Rules::Ocf };
-        Plan::Steps(vec![Step::Run(command)], rules)
+        Plan::Run(command, rules)
     }
 
     /// The variables an OCF agent gets on top of the daemon's environment.
@@ -210,64 +194,47 @@ impl Call {
             other => (other, Rules::Lsb),
         };
         let command = Command::new(agent_dirs.init_script(&self.agent.kind), &[action]);
-        Plan::Steps(vec![Step::Run(command)], rules)
+        Plan::Run(command, rules)
     }
 
     fn plan_systemd(&self) -> Plan {
         let unit = systemd::unit_name(&self.agent.kind);
-        let helper = base::program::path();
-        let run = |action: &str| {
-            let mut command = Command::new(&helper, &["systemd-unit", action, &unit]);
+        let helper = |args: &[&str]| {
+            Command::new(base::program::path(), &[&["systemd-unit"], args].concat())
+        };
+        let run = |args: &[&str]| {
+            let mut command = helper(args);
             let timeout_ms = self.timeout.as_millis().to_string();
             command.env.push((crate::unit::TIMEOUT_VARIABLE.into(), timeout_ms));
             if let Some(interval) = self.params.get("CRM_meta_interval") {
                 command.env.push((crate::unit::INTERVAL_VARIABLE.into(), interval.clone()));
             }
-            Plan::Steps(vec![Step::Run(command)], Rules::Systemd)
-        };
-        let (drop_in, text) = systemd::override_file(&unit);
-        let (timeouts_file, timeouts) = systemd::timeouts_file(&unit, &self.params);
-        let with_reload = |first: Step, action: &str| {
-            let path = timeouts_file.clone();
-            // Nothing stays for a unit that the cluster has stopped.
-            let last = (action == "stop" && timeouts.is_some()).then(|| Step::Remove(path.clone()));
-            let second = match timeouts.clone() {
-                Some(text) if action == "stop" => try_to_write(&path, &text),
-                Some(text) => Step::Write { path, text },
-                None => Step::Remove(path),
-            };
-            let reload = Step::Prepare(Command::new(&helper, &["systemd-unit", "reload"]));
-            match run(action) {
-                Plan::Steps(steps, rules) => {
-                    let all = [first, second, reload].into_iter().chain(steps).chain(last);
-                    Plan::Steps(all.collect(), rules)
-                }
-                done => done,
-            }
+            Plan::Run(command, Rules::Systemd)
         };
         match self.action.as_str() {
-            "monitor" | "status" => run("monitor"),
-            "start" => with_reload(Step::Write { path: drop_in, text }, "start"),
-            "stop" => with_reload(Step::Remove(drop_in), "stop"),
+            "monitor" | "status" => run(&["monitor", &unit]),
+            action @ ("start" | "stop") => {
+                let [start_s, stop_s] = [systemd::START_TIMEOUT, systemd::STOP_TIMEOUT]
+                    .map(|meta| systemd::timeout_s(&self.params, meta).to_string());
+                run(&[action, &unit, &start_s, &stop_s])
+            }
             excerpt::ACTION => {
                 let param = |name| self.params.get(name).map_or("", String::as_str);
-                let args = ["systemd-unit", excerpt::ACTION, param("units"), param("lines")];
-                Plan::Steps(vec![Step::Run(Command::new(&helper, &args))], Rules::Systemd)
+                Plan::Run(
+                    helper(&[excerpt::ACTION, param("units"), param("lines")]),
+                    Rules::Systemd,
+                )
             }
-            action @ ("restart" | systemd::WATCH | systemd::FIND_COPY) => run(action),
+            action @ ("restart" | systemd::WATCH | systemd::FIND_COPY) => run(&[action, &unit]),
             _ => Plan::Done(Outcome::new(ocf::UNIMPLEMENTED, ExecStatus::NotSupported)),
         }
     }
 }
 
-/// Unlike [`Step::Write`], this cannot fail a stop, which would get a node with a full disk fenced.
-fn try_to_write(path: &Path, text: &str) -> Step {
-    let script = r#"umask 022; mkdir -p "${1%/*}" && printf %s "$2" >"$1""#;
-    Step::Prepare(Command::new("/bin/sh", &["-c", script, "sh", &path.to_string_lossy(), text]))
-}
-
 #[cfg(test)]
 mod tests {
+    use std::path::Path;
+
     use super::*;
 
     fn call(agent: &str, action: &str) -> Call {
@@ -290,12 +257,11 @@ mod tests {
     #[test]
     fn ocf_agents_get_their_parameters_in_the_environment() {
         let agent_dirs = AgentDirs::under(Path::new("/nowhere"));
-        let Plan::Steps(steps, Rules::Builtin) =
+        let Plan::Run(command, Rules::Builtin) =
             call("ocf:pacemaker:Dummy", "start").plan(&agent_dirs)
         else {
-            panic!("a plan with steps");
+            panic!("an agent needs a process");
         };
-        let [Step::Run(command)] = steps.as_slice() else { panic!("one step") };
         assert!(command.program.ends_with("resource.d/pacemaker/Dummy"));
         assert_eq!(command.args, ["start"]);
         let get = |name: &str| {
@@ -313,17 +279,14 @@ mod tests {
     fn classes_other_than_ocf_are_planned() {
         let agent_dirs = AgentDirs::under(Path::new("/nowhere"));
         let run = |agent: &str, action: &str| match call(agent, action).plan(&agent_dirs) {
-            Plan::Steps(steps, rules) => match steps.into_iter().next_back() {
-                Some(Step::Run(command)) => Some((command.args.join(" "), rules)),
-                _ => None,
-            },
+            Plan::Run(command, rules) => Some((command.args.join(" "), rules)),
             Plan::Done(_) => None,
         };
         assert_eq!(run("lsb:x", "monitor"), Some(("status".into(), Rules::LsbStatus)));
         assert_eq!(run("service:x", "stop"), Some(("stop".into(), Rules::Lsb)));
         assert_eq!(
             run("systemd:x", "stop"),
-            Some(("systemd-unit stop x.service".into(), Rules::Systemd))
+            Some(("systemd-unit stop x.service 0 0".into(), Rules::Systemd))
         );
         assert_eq!(run("systemd:x", "promote"), None);
         assert_eq!(run("nagios:x", "start"), None);
@@ -364,32 +327,13 @@ mod tests {
     }
 
     #[test]
-    fn systemd_gets_the_timeouts_of_a_service_until_its_stop_has_ended() {
-        let steps = |agent, action| {
-            let mut call = call(agent, action);
-            call.params.insert("CRM_meta_service_stop_timeout".into(), "5min".into());
-            let Plan::Steps(steps, _) = call.plan(&AgentDirs::under(Path::new("/nowhere"))) else {
-                panic!("{action} needs a process");
-            };
-            steps
+    fn systemd_gets_the_timeouts_of_a_service() {
+        let mut call = call("systemd:x", "start");
+        call.params.insert("CRM_meta_service_stop_timeout".into(), "5min".into());
+        let Plan::Run(command, _) = call.plan(&AgentDirs::under(Path::new("/nowhere"))) else {
+            panic!("a start needs a process");
         };
-        let path = systemd::timeouts_file("x.service", &BTreeMap::new()).0;
-        let text = "[Service]\nTimeoutStopSec=300\n";
-        let write = Step::Write { path: path.clone(), text: text.into() };
-        assert!(steps("systemd:x", "start").contains(&write));
-        let stop = steps("systemd:x", "stop");
-        assert!(stop.contains(&try_to_write(&path, text)) && !stop.contains(&write));
-        assert_eq!(stop.last(), Some(&Step::Remove(path)));
-        assert!(!format!("{:?}", steps("systemd:x.timer", "start")).contains("TimeoutStopSec"));
-    }
-
-    #[test]
-    fn the_file_of_a_stop_is_written_with_its_folder() {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("a b\\x2d.d/timeouts.conf");
-        let Step::Prepare(command) = try_to_write(&path, "a=%s\n") else { panic!("it may fail") };
-        programs::Program::new(command.program).args(command.args).text(needs::DEADLINE).unwrap();
-        assert_eq!(std::fs::read_to_string(path).unwrap(), "a=%s\n");
+        assert_eq!(command.args, ["systemd-unit", "start", "x.service", "0", "300"]);
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! Runs a whole plan synchronously, for tools. Daemons use [`crate::process`] instead.
+//! Runs a plan synchronously, for tools. Daemons use [`crate::process`] instead.
 
 use std::fs;
 use std::time::{Duration, Instant};
@@ -6,9 +6,9 @@ use std::time::{Duration, Instant};
 use base::limits::{AGENT_OUTPUT_MAX, megabytes};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 
-use crate::call::{Call, Command, Plan, Step};
+use crate::call::{Call, Command, Plan};
 use crate::class::{AgentName, Class};
-use crate::exit_status::{Ended, ExecStatus, Outcome, error_text, ocf};
+use crate::exit_status::{Ended, ExecStatus, Outcome, ocf};
 use crate::find::AgentDirs;
 use crate::meta::{Metadata, MetadataError};
 use crate::plugin::FenceProgram;
@@ -18,7 +18,6 @@ use crate::process::{Finished, Process};
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RunResult {
     pub outcome: Outcome,
-    /// Output of the main process.
     pub stdout: String,
     pub stderr: String,
 }
@@ -31,7 +30,7 @@ pub fn call(call: &Call, agent_dirs: &AgentDirs) -> RunResult {
 /// Like [`call`], with additional variables in the agent's environment.
 pub fn call_with(call: &Call, agent_dirs: &AgentDirs, env: &[(&str, &str)]) -> RunResult {
     let plan = call.plan(agent_dirs);
-    let steps = match &plan {
+    let mut agent = match &plan {
         Plan::Done(outcome) => {
             return RunResult {
                 outcome: outcome.clone(),
@@ -39,66 +38,17 @@ pub fn call_with(call: &Call, agent_dirs: &AgentDirs, env: &[(&str, &str)]) -> R
                 stderr: String::new(),
             };
         }
-        Plan::Steps(steps, _) => steps,
+        Plan::Run(agent, _) => agent.clone(),
     };
-    let deadline = Instant::now() + call.timeout;
-    let mut last =
-        Finished { ended: Ended::Exited(0), stdout: String::new(), stderr: String::new() };
-    for step in steps {
-        match step {
-            Step::Run(command) => {
-                let mut command = command.clone();
-                let more =
-                    env.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));
-                command.env.extend(more);
-                last = command_until(&command, deadline);
-            }
-            Step::Prepare(command) => drop(command_until(command, deadline)),
-            Step::Write { .. } | Step::Remove(_) => {
-                if let Err(outcome) = file_step(step) {
-                    return RunResult { outcome, stdout: last.stdout, stderr: last.stderr };
-                }
-            }
-        }
-    }
-    let outcome = plan.outcome_with_output(&last, call.timeout);
-    RunResult { outcome, stdout: last.stdout, stderr: last.stderr }
-}
-
-/// Performs a step that writes or removes a file. Ignores other steps.
-pub fn file_step(step: &Step) -> Result<(), Outcome> {
-    let (path, result) = match step {
-        Step::Write { path, text } => {
-            let write = || {
-                if let Some(dir) = path.parent() {
-                    fs::create_dir_all(dir)?;
-                }
-                fs::write(path, text)
-            };
-            (path, write())
-        }
-        Step::Remove(path) => (
-            path,
-            match fs::remove_file(path) {
-                Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(()),
-                other => other,
-            },
-        ),
-        Step::Prepare(_) | Step::Run(_) => return Ok(()),
-    };
-    result.map_err(|error| {
-        let text = error.raw_os_error().map_or_else(|| error.to_string(), error_text);
-        Outcome::new(ocf::UNKNOWN_ERROR, ExecStatus::Error)
-            .with_reason(format!("{}: {text}", path.display()))
-    })
+    agent.env.extend(env.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())));
+    let finished = command(&agent, call.timeout);
+    let outcome = plan.outcome_with_output(&finished, call.timeout);
+    RunResult { outcome, stdout: finished.stdout, stderr: finished.stderr }
 }
 
 /// Runs a command until it exits or times out.
 pub fn command(command: &Command, timeout: Duration) -> Finished {
-    command_until(command, Instant::now() + timeout)
-}
-
-fn command_until(command: &Command, deadline: Instant) -> Finished {
+    let deadline = Instant::now() + timeout;
     match Process::start(command) {
         Ok(process) => finish(process, deadline),
         Err(ended) => Finished { ended, stdout: String::new(), stderr: String::new() },

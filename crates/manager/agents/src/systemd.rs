@@ -1,10 +1,9 @@
-//! systemd resources: unit names, drop-in files, metadata, and the exit statuses of the helper
+//! systemd resources: unit names, metadata, and the exit statuses of the helper
 //! process ([`crate::unit`]).
 //!
 //! Source: `spec/pacemaker-cluster.md` §16.4, `spec/agents.md` §4.
 
 use std::collections::BTreeMap;
-use std::path::PathBuf;
 
 use crate::exit_status::{ExecStatus, Outcome, ocf};
 use crate::unit;
@@ -31,33 +30,11 @@ pub fn agent_name(unit: &str) -> Option<String> {
     is_known.then(|| unit.strip_suffix(".service").unwrap_or(unit).to_owned())
 }
 
-/// The path and content of the drop-in that marks a unit as cluster-controlled.
-pub fn override_file(unit: &str) -> (PathBuf, String) {
-    let path = PathBuf::from(format!("{}/{unit}.d/{}", base::paths::SYSTEMD, unit::DROP_IN));
-    let mut text = format!(
-        "[Unit]\nDescription=Cluster Controlled {unit}\nBefore={}\n",
-        unit::PACEMAKER_UNITS
-    );
-    if unit.ends_with(".service") {
-        text.push_str("\n[Service]\nRestart=no\n");
-    }
-    (path, text)
-}
-
-/// The path of the drop-in with a unit's timeouts, and its content if the parameters of the action
-/// set one. systemd would otherwise end a slow start or stop before the cluster does.
-pub fn timeouts_file(unit: &str, params: &BTreeMap<String, String>) -> (PathBuf, Option<String>) {
-    // The last name has precedence, also over `override.conf`.
-    let path = PathBuf::from(format!("{}/{unit}.d/zz-quorate-timeouts.conf", base::paths::SYSTEMD));
-    let line = |(setting, meta): (&str, &str)| {
-        let time = params.get(&format!("CRM_meta_{}", meta.replace('-', "_")))?;
-        let seconds = base::interval::parse_ms(time).ok()?.div_ceil(1000);
-        // To systemd, 0 means no limit.
-        (seconds > 0).then(|| format!("{setting}={seconds}\n"))
-    };
-    let all = [("TimeoutStartSec", START_TIMEOUT), ("TimeoutStopSec", STOP_TIMEOUT)];
-    let lines = String::from_iter(all.into_iter().filter_map(line));
-    (path, (unit.ends_with(".service") && !lines.is_empty()).then(|| format!("[Service]\n{lines}")))
+/// The seconds that this meta attribute of an action gives systemd, which would otherwise end a slow
+/// start or stop before the cluster does. 0 if it is not set.
+pub(crate) fn timeout_s(params: &BTreeMap<String, String>, meta: &str) -> u32 {
+    let time = params.get(&format!("CRM_meta_{}", meta.replace('-', "_")));
+    time.and_then(|it| base::interval::parse_ms(it).ok()).map_or(0, |ms| ms.div_ceil(1000))
 }
 
 /// Interprets an exit status of [`crate::unit`].

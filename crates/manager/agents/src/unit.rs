@@ -14,8 +14,10 @@
 //!
 //! Source: `spec/pacemaker-cluster.md` §16.4.
 
+mod control;
 mod copy;
 mod definition;
+mod drop_ins;
 mod environment;
 pub mod excerpt;
 mod journal;
@@ -34,6 +36,7 @@ use std::time::{Duration, Instant};
 use crate::exit_status::{EXIT_REASON_PREFIX, ocf};
 use dbus::{Bus, CallError, Value};
 pub use definition::{Definition, Definitions};
+use drop_ins::DropIns;
 pub use reload::{lacks_reload, reload};
 use service::{Properties, Service, elements, number};
 
@@ -56,8 +59,6 @@ const RECURRING_MONITOR: &str = "recurring-monitor";
 pub(crate) const INTERVAL_VARIABLE: &str = "OCF_RESKEY_CRM_meta_interval";
 /// The variable that has the operation's timeout in milliseconds.
 pub(crate) const TIMEOUT_VARIABLE: &str = "OCF_RESKEY_CRM_meta_timeout";
-/// The name of the drop-in of a unit that the cluster has started.
-pub(crate) const DROP_IN: &str = "50-pacemaker.conf";
 /// The units that run an executor.
 pub(crate) const PACEMAKER_UNITS: &str = "pacemaker.service pacemaker_remote.service";
 /// How the exit reason begins for a failed stop that a later probe cannot detect.
@@ -85,17 +86,22 @@ const REPLY_TIMEOUT: Duration = Duration::from_secs(60);
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The part of an action that outlasts its retries.
-struct Progress {
+struct Progress<'a> {
     /// When to stop waiting, so that the reason is reported before the operation times out.
     deadline: Instant,
     /// The state of each service before the first attempt to stop it.
     before_stop: BTreeMap<String, Service>,
+    /// `None` if the action leaves the unit's drop-ins alone.
+    files: Option<&'a DropIns<'a>>,
 }
 
 /// Opens a new connection to systemd.
 type Connect<'a> = &'a mut dyn FnMut() -> Result<Bus, CallError>;
 
-/// Runs the command: `systemd-unit ACTION [UNIT]`.
+/// Runs the command: `systemd-unit ACTION [UNIT [START_S STOP_S]]`.
+///
+/// A start or stop sets the unit's drop-ins only if it has the two timeouts, of which 0 is none. The
+/// executor of release 0.4.0, which calls this program during an update, sets them itself.
 pub fn main(args: &[String]) -> i32 {
     let action = args.get(1).map_or("", String::as_str);
     let is_recurring = std::env::var(INTERVAL_VARIABLE).is_ok_and(|it| it != "0");
@@ -109,7 +115,27 @@ pub fn main(args: &[String]) -> i32 {
     if matches!(action, "start" | "stop" | "restart") {
         waiting::report_in_background(unit.to_owned(), timeout);
     }
-    let (code, reason) = act_with_retries(&mut Bus::systemd, action, unit, timeout);
+    let files = DropIns::new(base::paths::SYSTEMD.path(), unit);
+    let act = |files| act_with_retries(&mut Bus::systemd, action, unit, files, timeout);
+    let seconds = |at: usize| args.get(at)?.parse::<u32>().ok();
+    let (code, reason) = match (action, seconds(3).zip(seconds(4))) {
+        ("start", Some((start_s, stop_s))) => match files.set_for_start(start_s, stop_s) {
+            Ok(()) => act(Some(&files)),
+            Err(why) => (NO_BUS, why),
+        },
+        ("stop", Some((_, stop_s))) => {
+            let _ = files.set_for_stop(stop_s);
+            let end = act(Some(&files));
+            // The stop may have ended before it reached the unit.
+            let _ = files.remove_all();
+            end
+        }
+        (control::RELEASE, _) => {
+            std::thread::sleep(control::RELEASE_DELAY);
+            act(Some(&files))
+        }
+        _ => act(None),
+    };
     if !reason.is_empty() {
         eprintln!("{EXIT_REASON_PREFIX}{reason}");
     }
@@ -187,9 +213,15 @@ pub(crate) fn is_known(unit: &str) -> bool {
 }
 
 /// Performs an action, retrying while systemd is temporarily unavailable.
-fn act_with_retries(connect: Connect<'_>, action: &str, unit: &str, timeout: Duration) -> Exit {
+fn act_with_retries(
+    connect: Connect<'_>,
+    action: &str,
+    unit: &str,
+    files: Option<&DropIns<'_>>,
+    timeout: Duration,
+) -> Exit {
     let deadline = Instant::now() + timeout * 4 / 5;
-    let mut progress = Progress { deadline, before_stop: BTreeMap::new() };
+    let mut progress = Progress { deadline, before_stop: BTreeMap::new(), files };
     // A stop that gives up gets the node fenced, so the attempts use nearly all of the time.
     let last_attempt = Instant::now() + timeout * 19 / 20;
     loop {
@@ -292,6 +324,17 @@ impl Systemd<'_> {
         Ok(answer.first().and_then(Value::text).unwrap_or_default().to_owned())
     }
 
+    /// Unlike [`Systemd::load`], this does not read the unit's files. A unit that is not in memory is
+    /// inactive, has not failed, and has no process.
+    fn path_in_memory(&mut self, unit: &str) -> Result<Option<String>, CallError> {
+        match self.manager("GetUnit", &[unit]) {
+            Err(CallError::Refused(name, _)) if is_absent(&name) => Ok(None),
+            answer => {
+                Ok(Some(answer?.first().and_then(Value::text).unwrap_or_default().to_owned()))
+            }
+        }
+    }
+
     fn property(&mut self, path: &str, name: &str) -> Result<Value, CallError> {
         let which = [UNIT, name].map(|arg| Value::Str(arg.to_owned()));
         let answer = self.bus.call(SYSTEMD, path, Some(PROPERTIES), "Get", &which)?;
@@ -319,16 +362,25 @@ impl Systemd<'_> {
         &mut self,
         action: &str,
         unit: &str,
-        progress: &mut Progress,
+        progress: &mut Progress<'_>,
     ) -> Result<Exit, CallError> {
         if action == "reload" {
-            return match self.manager("Reload", &[]) {
+            return match self.reload() {
                 // Waiting out `ReloadLimitBurst` would use up the time of the start or stop.
                 Err(CallError::Refused(name, words)) if name.ends_with(".LimitsExceeded") => {
                     Ok((NO_BUS, words))
                 }
-                answer => answer.map(|_| done()),
+                answer => answer.map(|()| done()),
             };
+        }
+        match (action, progress.files) {
+            (control::RELEASE, Some(files)) => return self.release(files).map(|()| done()),
+            ("start", Some(files)) => {
+                if let Some(end) = self.take_control(files)? {
+                    return Ok(end);
+                }
+            }
+            _ => {}
         }
         let path = match self.load(unit) {
             // A unit that does not exist, or whose name is invalid, counts as stopped.
@@ -345,7 +397,10 @@ impl Systemd<'_> {
             FIND_COPY => self.find_copy(unit, &path),
             WATCH => self.watch(unit, &path, progress.deadline),
             "start" => self.job("StartUnit", unit, &path),
-            "stop" => self.stop(unit, &path, progress),
+            "stop" => match progress.files {
+                Some(files) => self.stop_and_release(files, &path, progress),
+                None => self.stop(unit, &path, progress),
+            },
             "restart" => self.job("RestartUnit", unit, &path),
             _ => Ok((ocf::UNIMPLEMENTED, String::new())),
         }
@@ -416,14 +471,20 @@ impl Systemd<'_> {
         Ok(())
     }
 
-    /// Starts a job and waits for it to finish.
-    fn job(&mut self, method: &str, unit: &str, path: &str) -> Result<Exit, CallError> {
-        let is_stop = method == "StopUnit";
+    /// Returns the job's path.
+    fn queue_job(&mut self, method: &str, unit: &str) -> Result<String, CallError> {
         if self.peer.is_empty() {
             self.subscribe()?;
         }
-        let job = match self.manager(method, &[unit, "replace"]) {
-            Ok(answer) => answer.first().and_then(Value::text).unwrap_or_default().to_owned(),
+        let answer = self.manager(method, &[unit, "replace"])?;
+        Ok(answer.first().and_then(Value::text).unwrap_or_default().to_owned())
+    }
+
+    /// Starts a job and waits for it to finish.
+    fn job(&mut self, method: &str, unit: &str, path: &str) -> Result<Exit, CallError> {
+        let is_stop = method == "StopUnit";
+        let job = match self.queue_job(method, unit) {
+            Ok(job) => job,
             Err(CallError::Refused(name, _)) if is_stop && is_absent(&name) => return Ok(done()),
             // `RefuseManualStop` also applies to a unit that does not run.
             Err(CallError::Refused(name, _))
@@ -435,11 +496,28 @@ impl Systemd<'_> {
             }
             Err(error) => return Err(error),
         };
-        let result = self.finish_job(&job, unit, path, is_stop)?;
+        if is_stop {
+            // This fails if the job has ended already.
+            let _ = self.stop_before_pacemaker(unit, &job);
+        }
+        self.result_of_job(&job, unit, path, is_stop)
+    }
+
+    fn result_of_job(
+        &mut self,
+        job: &str,
+        unit: &str,
+        path: &str,
+        is_stop: bool,
+    ) -> Result<Exit, CallError> {
+        let result = self.finish_job(job, unit, path, is_stop)?;
         if result == "timeout" {
             let why = evidence(unit, &self.properties(path).unwrap_or_default());
             let reason = format!("the systemd job for {unit} timed out; {why}");
             return Ok((TIMED_OUT, reason));
+        }
+        if is_stop && self.path_in_memory(unit)?.is_none() {
+            return Ok(done());
         }
         let (code, state) = self.state(path)?;
         Ok(match (is_stop, code) {
@@ -636,7 +714,7 @@ mod tests {
         let address = format!("unix:path={}", socket.display());
         let mut connect =
             || if is_direct { Ok(Bus::direct(&socket)?) } else { Bus::connect(&address) };
-        let end = act_with_retries(&mut connect, action, "a.service", needs::DEADLINE);
+        let end = act_with_retries(&mut connect, action, "a.service", None, needs::DEADLINE);
         std::fs::remove_file(socket).unwrap();
         end
     }
@@ -665,7 +743,8 @@ mod tests {
     fn a_lack_of_descriptors_or_memory_is_no_answer() {
         for errno in [libc::EMFILE, libc::ENFILE, libc::ENOMEM, libc::ENOBUFS] {
             let mut connect = || Err(std::io::Error::from_raw_os_error(errno).into());
-            let mut act = |action| act_with_retries(&mut connect, action, "a", Duration::ZERO);
+            let mut act =
+                |action| act_with_retries(&mut connect, action, "a", None, Duration::ZERO);
             assert_eq!(["monitor", "stop"].map(|it| act(it).0), [PENDING, NO_BUS]);
         }
     }

@@ -1,7 +1,7 @@
 //! A mock systemd for lab hosts: a D-Bus server that provides only systemd's manager and units.
 //!
 //! `quorate-dev lab-systemd` listens on the system bus socket and implements what the executor uses:
-//! LoadUnit, StartUnit, StopUnit, RestartUnit, GetUnitProcesses, Reload, Subscribe, a unit's
+//! LoadUnit, GetUnit, StartUnit, StopUnit, RestartUnit, GetUnitProcesses, Reload, Subscribe, a unit's
 //! ActiveState, and the JobRemoved signal. A unit is a file in `/etc/systemd/system`; starting it
 //! runs the first `ExecStart=` in a shell. Every request is logged to standard output.
 
@@ -134,7 +134,9 @@ fn answer(call: &Message, units: &mut Units) -> (Message, Option<Message>) {
         "Hello" => (returned(vec![Value::Str(":1.1".into())]), None),
         "AddMatch" | "Subscribe" | "Reload" => (returned(vec![]), None),
         // As in systemd, a unit without a file can be loaded, but is never active.
-        "LoadUnit" => (returned(vec![Value::Path(format!("{PREFIX}{}", escaped(&arg)))]), None),
+        "LoadUnit" | "GetUnit" => {
+            (returned(vec![Value::Path(format!("{PREFIX}{}", escaped(&arg)))]), None)
+        }
         method @ ("Get" | "GetAll") => {
             let object = call.path.strip_prefix(PREFIX).unwrap_or("").to_owned();
             let unit = unescaped(&object);

@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 
 use dbus::CallError;
 
+use super::drop_ins::has_mark;
 use super::stop::PARTS;
-use super::{DROP_IN, Exit, Systemd, done};
+use super::{Exit, Systemd, done};
 use crate::exit_status::ocf;
 
 /// These units would stop with it, or start it again.
@@ -26,7 +27,7 @@ impl Systemd<'_> {
                 continue;
             }
             let properties = self.properties(&path)?;
-            if properties.texts("DropInPaths").any(|it| it.ends_with(DROP_IN)) {
+            if has_mark(properties.texts("DropInPaths")) {
                 return stays(format!("the cluster or crm_resource has started {name}"));
             }
             let parts = PARTS.iter().chain(&["Triggers"]);

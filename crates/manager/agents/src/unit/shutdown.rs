@@ -9,6 +9,32 @@ use super::service::{elements, number};
 use super::{MANAGER, OBJECT, PACEMAKER_UNITS, SYSTEMD, Systemd};
 
 impl Systemd<'_> {
+    /// The cluster's drop-in orders the unit's stop after Pacemaker's, and systemd still has it. A
+    /// reload ends that order, but is needed only if the stop must wait for other jobs, too.
+    pub(super) fn stop_before_pacemaker(&mut self, unit: &str, job: &str) -> Result<(), CallError> {
+        let Some(Ok(id)) = job.rsplit('/').next().map(str::parse) else { return Ok(()) };
+        let earlier = self.ordered_jobs("GetJobBefore", id)?;
+        if earlier.is_empty() {
+            return Ok(());
+        }
+        let own = self.pacemaker_jobs()?;
+        if earlier.is_subset(&own) {
+            self.manager("StopUnit", &[unit, "ignore-dependencies"])?;
+        } else if !earlier.is_disjoint(&own) {
+            self.reload()?;
+        }
+        Ok(())
+    }
+
+    pub(super) fn pacemaker_jobs(&mut self) -> Result<BTreeSet<u32>, CallError> {
+        let mut jobs = BTreeSet::new();
+        for unit in PACEMAKER_UNITS.split(' ') {
+            let path = self.load(unit)?;
+            jobs.extend(self.job_of(&path)?.map(|(id, _)| id));
+        }
+        Ok(jobs)
+    }
+
     /// Lets a stop job run if all the jobs before it wait for Pacemaker's stop. Other jobs, such as
     /// the stops of a mount's users, still come first.
     pub(super) fn unblock_stop(&mut self, unit: &str, job: u32) -> Result<(), CallError> {
@@ -22,11 +48,7 @@ impl Systemd<'_> {
 
     /// Pacemaker's job, and all that cannot run before it has ended.
     fn jobs_from_pacemaker(&mut self) -> Result<BTreeSet<u32>, CallError> {
-        let (mut found, mut pending) = (BTreeSet::new(), Vec::new());
-        for unit in PACEMAKER_UNITS.split(' ') {
-            let path = self.load(unit)?;
-            pending.extend(self.job_of(&path)?.map(|(id, _)| id));
-        }
+        let (mut found, mut pending) = (BTreeSet::new(), Vec::from_iter(self.pacemaker_jobs()?));
         while let Some(job) = pending.pop() {
             if found.insert(job) {
                 pending.extend(self.ordered_jobs("GetJobAfter", job)?);

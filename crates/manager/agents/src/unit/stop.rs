@@ -4,10 +4,10 @@ use std::time::Instant;
 
 use dbus::{CallError, Value};
 
+use super::drop_ins::has_mark;
 use super::service::{Incomplete, Service, elements};
 use super::{
-    CHECK_INTERVAL, DROP_IN, Exit, Progress, STOP_COMMAND_FAILED, Systemd, done, evidence,
-    still_runs,
+    CHECK_INTERVAL, Exit, Progress, STOP_COMMAND_FAILED, Systemd, done, evidence, still_runs,
 };
 use crate::exit_status::ocf;
 
@@ -32,7 +32,7 @@ impl Systemd<'_> {
         &mut self,
         name: &str,
         path: &str,
-        progress: &mut Progress,
+        progress: &mut Progress<'_>,
     ) -> Result<Exit, CallError> {
         let unit = Unit { name: name.to_owned(), path: path.to_owned() };
         let triggered = self.related(&unit, &["Triggers"])?;
@@ -53,7 +53,7 @@ impl Systemd<'_> {
         for name in relations.iter().flat_map(|it| properties.texts(it)) {
             let path = self.load(name)?;
             let drop_ins = self.property(&path, "DropInPaths")?;
-            if !elements(&drop_ins).iter().filter_map(Value::text).any(|it| it.ends_with(DROP_IN)) {
+            if !has_mark(elements(&drop_ins).iter().filter_map(Value::text)) {
                 found.push(Unit { name: name.to_owned(), path });
             }
         }
@@ -72,7 +72,11 @@ impl Systemd<'_> {
         Ok(found)
     }
 
-    fn stop_with_parts(&mut self, unit: Unit, progress: &mut Progress) -> Result<Exit, CallError> {
+    fn stop_with_parts(
+        &mut self,
+        unit: Unit,
+        progress: &mut Progress<'_>,
+    ) -> Result<Exit, CallError> {
         let units = self.with_parts(unit)?;
         for unit in units.iter().filter(|it| it.is_service()) {
             let current = self.service(&unit.name, &unit.path)?;
@@ -119,7 +123,7 @@ impl Systemd<'_> {
         before: &Service,
         deadline: Instant,
     ) -> Result<Exit, CallError> {
-        loop {
+        while self.path_in_memory(name)?.is_some() {
             let after = self.service(name, path)?;
             match after.check_stop(before) {
                 Ok(()) => return Ok(done()),
@@ -135,5 +139,6 @@ impl Systemd<'_> {
                 }
             }
         }
+        Ok(done())
     }
 }

@@ -8,7 +8,7 @@ use std::io;
 use std::os::fd::{AsFd, BorrowedFd};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use agents::call::{Command, Step};
+use agents::call::Command;
 use agents::exit_status::{ExecStatus, Rules, ocf};
 use agents::watch::Watcher;
 use agents::{AgentDirs, Call, Class, Outcome, Plan};
@@ -338,7 +338,7 @@ impl Runner {
         command.run_as = pacemaker_client::account::daemon_ids();
         self.last_alert += 1;
         let number = self.last_alert;
-        let plan = Plan::Steps(vec![Step::Run(command)], Rules::Plain);
+        let plan = Plan::Run(command, Rules::Plain);
         self.labels.insert(number, format!("alert {id}"));
         self.alert_deadlines.insert(number, qb::mainloop::now() + timeout);
         self.jobs.insert(number, Job::of_plan(plan, timeout));
