@@ -23,6 +23,8 @@ const NODE_RATE: Rate = Rate { burst: 20, period: Duration::from_millis(100) };
 /// Lets the parent reap a process, and a successor write its pid file. The controller answers
 /// during this time.
 const SHORT_DELAY: Duration = Duration::from_millis(50);
+/// systemd has finished with a failed unit, and only repeats its signal during this time.
+const UNIT_DELAY: Duration = Duration::from_millis(10);
 /// For a crash that the monitor may have missed, or that the cluster itself may have caused.
 const LONG_DELAY: Duration = Duration::from_secs(1);
 
@@ -57,7 +59,11 @@ impl Core {
             Change::ProcessEnded | Change::UnitFailed => {
                 rsc.events.has_lost_process |= change == Change::ProcessEnded;
                 // A stop can take a neighbour down whose own stop is about to be requested.
-                let delay = if self.is_stopping_any() { LONG_DELAY } else { SHORT_DELAY };
+                let delay = match change {
+                    _ if self.is_stopping_any() => LONG_DELAY,
+                    Change::UnitFailed => UNIT_DELAY,
+                    _ => SHORT_DELAY,
+                };
                 self.note_crash(now, id, change, delay);
             }
             // A monitor that polls a restarting unit could otherwise meet one restart after the

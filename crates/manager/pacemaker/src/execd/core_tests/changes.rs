@@ -85,7 +85,7 @@ fn a_change_during_the_monitor_runs_it_again() {
     change(&mut harness, 50, Change::UnitFailed);
     harness.end(100, 1, 0);
     agree(&mut harness, 100);
-    assert_eq!(harness.deadline(), Some(150));
+    assert_eq!(harness.deadline(), Some(110));
 }
 
 #[test]
@@ -142,7 +142,7 @@ fn a_clean_stop_or_start_advances_no_monitor() {
 #[test]
 fn only_the_regular_monitor_polls_a_restarting_unit() {
     let mut harness = monitored(following());
-    assert_eq!(change(&mut harness, 0, Change::UnitFailed), Some(50));
+    assert_eq!(change(&mut harness, 0, Change::UnitFailed), Some(10));
     harness.time(50);
     end_pending(&mut harness, 50, 2);
     assert_eq!(harness.deadline(), Some(60_000));
@@ -152,5 +152,5 @@ fn only_the_regular_monitor_polls_a_restarting_unit() {
     assert_eq!(change(&mut harness, 60_100, Change::UnitActive), Some(60_150));
     harness.time(60_150);
     end_pending(&mut harness, 60_150, 4);
-    assert_eq!(change(&mut harness, 60_200, Change::UnitFailed), Some(60_250));
+    assert_eq!(change(&mut harness, 60_200, Change::UnitFailed), Some(60_210));
 }
