@@ -3,6 +3,7 @@
 
 use std::fs::{File, TryLockError};
 use std::net::IpAddr;
+use std::os::fd::OwnedFd;
 use std::process::Stdio;
 use std::time::{Duration, Instant};
 use std::{io, thread};
@@ -23,10 +24,13 @@ const POLL_INTERVAL: Duration = Duration::from_millis(2);
 
 /// Sends the first announcement, and starts the process for the others.
 pub(super) fn begin(address: IpAddr) -> io::Result<()> {
-    let first = send(address);
+    let mut socket = None;
+    let first = send(address, &mut socket);
     let mut repeater = base::program::command("IPaddr");
     repeater.args([ACTION, &address.to_string()]);
-    repeater.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
+    // The start would otherwise wait for the socket to close.
+    repeater.stdin(socket.map_or_else(Stdio::null, Stdio::from));
+    repeater.stdout(Stdio::null()).stderr(Stdio::null());
     crate::start::with_default_signals(&mut repeater);
     crate::start::in_own_session(&mut repeater);
     repeater.spawn().and(first).map(drop)
@@ -40,15 +44,16 @@ pub(super) fn main(address: Option<&String>) -> i32 {
     for pause in PAUSES_MS {
         thread::sleep(Duration::from_millis(pause));
         // An error may pass, such as that of a link that is down.
-        if matches!(send(address), Ok(false)) {
+        if matches!(send(address, &mut None), Ok(false)) {
             break;
         }
     }
     ocf::OK
 }
 
-/// Announces the address, and returns whether there is anything to announce.
-fn send(address: IpAddr) -> io::Result<bool> {
+/// Announces the address, and returns whether there is anything to announce. `used` gets the socket
+/// for ARP.
+fn send(address: IpAddr, used: &mut Option<OwnedFd>) -> io::Result<bool> {
     // The lock covers both the check and the sending. On a full /run, there may be no file.
     let _lock = File::open(marker(address)).and_then(|file| file.lock_shared().map(|()| file));
     let mut socket = Rtnetlink::open()?;
@@ -59,7 +64,7 @@ fn send(address: IpAddr) -> io::Result<bool> {
     let sender = interface.and_then(|it| Some((it.index, it.mac.filter(|mac| *mac != [0; 6])?)));
     let Some((interface, mac)) = sender else { return Ok(false) };
     match address {
-        IpAddr::V4(v4) => arp::announce(interface, mac, v4)?,
+        IpAddr::V4(v4) => *used = Some(arp::announce(interface, mac, v4)?),
         IpAddr::V6(v6) => neighbours::announce(interface, mac, v6)?,
     }
     Ok(true)

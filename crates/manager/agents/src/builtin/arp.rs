@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::io;
 use std::net::Ipv4Addr;
 use std::ops::Range;
-use std::os::fd::AsRawFd;
+use std::os::fd::{AsRawFd, OwnedFd};
 use std::time::{Duration, Instant};
 
 use rustix::net::sockopt::{Timeout, set_socket_timeout};
@@ -35,12 +35,14 @@ fn frame(address: Ipv4Addr, mac: [u8; 6], operation: u16) -> Vec<u8> {
 }
 
 /// Announces an address as both a request and a reply, since neighbours may accept only one.
-pub(super) fn announce(interface: u32, mac: [u8; 6], address: Ipv4Addr) -> io::Result<()> {
+/// Returns the socket, whose closing takes the kernel about 10 ms.
+pub(super) fn announce(interface: u32, mac: [u8; 6], address: Ipv4Addr) -> io::Result<OwnedFd> {
     let flags = SocketFlags::CLOEXEC;
     // Protocol 0: this socket only sends.
     let socket =
         rustix::net::socket_with(AddressFamily::PACKET, SocketType::RAW, flags, None::<Protocol>)?;
-    [1, 2].into_iter().try_for_each(|it| send(&socket, interface, &frame(address, mac, it)))
+    [1, 2].into_iter().try_for_each(|it| send(&socket, interface, &frame(address, mac, it)))?;
+    Ok(socket)
 }
 
 /// Returns the hosts that answer for these addresses. The requests have no sender address, so they
