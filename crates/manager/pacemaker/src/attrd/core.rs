@@ -19,6 +19,7 @@ use pacemaker_client::frame::flags::CLIENT_RESPONSE;
 use regex_lite::Regex;
 use xml::Element;
 
+use super::deleted::Deleted;
 use super::update::Update;
 use super::values::{Attribute, FailureFilter, Kind, expand};
 use super::waiting::Waiting;
@@ -125,6 +126,7 @@ pub struct Attrd {
     pub(super) own_name: String,
     pub(super) own_id: NodeId,
     pub(super) attributes: BTreeMap<String, Attribute>,
+    deleted: Deleted,
     pub(super) election: Election,
     /// The name of the writer's node, if known.
     pub(super) writer: Option<String>,
@@ -159,6 +161,7 @@ impl Attrd {
             own_name: own_name.to_owned(),
             own_id,
             attributes: BTreeMap::new(),
+            deleted: Deleted::default(),
             election: Election::new(own_name, &own_id.to_string(), ELECTION_PERIOD),
             writer: None,
             minimum_protocol: None,
@@ -225,6 +228,7 @@ impl Attrd {
             .filter_map(|attribute| attribute.timer)
             .chain(self.election.next_deadline())
             .chain(self.waiting.next_deadline())
+            .chain(self.deleted.next_deadline())
             .chain(self.lost.values().filter_map(|lost| lost.until))
             .min()
     }

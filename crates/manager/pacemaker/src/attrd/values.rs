@@ -74,8 +74,10 @@ pub struct Attribute {
     pub unknown_peer: bool,
     /// The tag of the CIB write that has no reply yet.
     pub in_flight: Option<u64>,
-    /// Values by node name in lower case.
-    pub values: BTreeMap<String, Value>,
+    /// When an update last named it.
+    pub updated: Time,
+    /// Values by node name in lower case. The map reserves room for eleven, so each is in a box.
+    pub values: BTreeMap<String, Box<Value>>,
 }
 
 impl Attribute {
@@ -87,7 +89,7 @@ impl Attribute {
     pub fn entry(&mut self, host: &str) -> &mut Value {
         self.values
             .entry(host.to_ascii_lowercase())
-            .or_insert_with(|| Value { host: host.to_owned(), ..Value::default() })
+            .or_insert_with(|| Box::new(Value { host: host.to_owned(), ..Value::default() }))
     }
 }
 

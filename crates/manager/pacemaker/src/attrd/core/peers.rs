@@ -326,8 +326,12 @@ impl Attrd {
         if is_remote {
             self.remotes.insert(host.to_ascii_lowercase(), ());
         }
+        if wanted.is_none() {
+            self.deleted.note(now.mono, self.attributes.len());
+        }
         let is_writer = self.is_writer();
         let Some(attribute) = self.attributes.get_mut(name) else { return };
+        attribute.updated = now.mono;
         let dampening = attribute.dampening;
         // Pacemaker 2.1.5 does not name the kind of set, and has no stand-alone mode.
         let names_set = self.stand_alone || self.election.feature_set().has_transactions();
@@ -498,5 +502,7 @@ impl Attrd {
             }
             self.write_or_elect(now, &name, false);
         }
+        let is_writer = self.is_writer();
+        self.deleted.handle_timeout(now.mono, &mut self.attributes, is_writer);
     }
 }
