@@ -5,6 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
+use std::path::PathBuf;
+use std::time::SystemTime;
 
 use serde::{Deserialize, Serialize};
 
@@ -12,7 +14,7 @@ use crate::event::Event;
 use crate::filter::Filter;
 use crate::id::EventId;
 use crate::record::{self, Record};
-use crate::store::Journal;
+use crate::store::{Journal, scan_file};
 
 /// A period is 2^30 ticks of an [`EventId`] (1,024 per millisecond), which is about 17 minutes.
 const PERIOD_BITS: u32 = 30;
@@ -57,25 +59,91 @@ impl Journal {
         collection.add_journal(self)?;
         Ok(collection.into_events())
     }
+}
+
+/// The ids in one file of a journal.
+#[derive(Debug)]
+struct Summary {
+    /// The length and the time of the last change. A file only grows, or is replaced.
+    version: (u64, Option<SystemTime>),
+    /// The least and the greatest.
+    bounds: Option<(EventId, EventId)>,
+    checksums: Checksums,
+}
+
+/// Replies to the requests of other nodes. It reads a file again only if that has changed, or has
+/// records to send: while a service keeps failing, each reader on each node asks every few seconds.
+#[derive(Debug)]
+pub struct Replier {
+    journal: Journal,
+    summaries: BTreeMap<PathBuf, Summary>,
+}
+
+impl Replier {
+    pub fn new(journal: Journal) -> Replier {
+        Replier { journal, summaries: BTreeMap::new() }
+    }
+
+    fn update(&mut self) -> io::Result<()> {
+        let mut before = std::mem::take(&mut self.summaries);
+        for path in self.journal.files()? {
+            let version = path.metadata().map_or((0, None), |it| (it.len(), it.modified().ok()));
+            let known = before.remove(&path).filter(|it| it.version == version);
+            let is_known = known.is_some();
+            let mut summary =
+                known.unwrap_or(Summary { version, bounds: None, checksums: Checksums::new() });
+            if !is_known {
+                scan_file(&path, |id, _| {
+                    let (least, most) = summary.bounds.unwrap_or((id, id));
+                    summary.bounds = Some((least.min(id), most.max(id)));
+                    add(&mut summary.checksums, id);
+                })?;
+            }
+            self.summaries.insert(path, summary);
+        }
+        Ok(())
+    }
+
+    /// The checksums of the ids that a request asks for.
+    fn checksums(&self, request: &Request) -> io::Result<Checksums> {
+        let is_asked = |id| id >= request.from && request.until.is_none_or(|until| id < until);
+        let mut all = Checksums::new();
+        for (path, summary) in &self.summaries {
+            match summary.bounds {
+                Some((least, most)) if is_asked(least) && is_asked(most) => {
+                    for (period, sum) in &summary.checksums {
+                        let total = all.entry(*period).or_default();
+                        *total = total.wrapping_add(*sum);
+                    }
+                }
+                Some((_, most)) if most >= request.from => scan_file(path, |id, _| {
+                    if is_asked(id) {
+                        add(&mut all, id);
+                    }
+                })?,
+                _ => {}
+            }
+        }
+        Ok(all)
+    }
 
     /// Replies to a [`Collection::request`].
     ///
     /// # Errors
     /// The request is invalid, or the journal cannot be read.
-    pub fn reply(&self, request: &str) -> io::Result<String> {
+    pub fn reply(&mut self, request: &str) -> io::Result<String> {
         let request: Request = serde_json::from_str(request)
             .map_err(|error| io::Error::new(io::ErrorKind::InvalidInput, error))?;
-        let is_asked = |id| id >= request.from && request.until.is_none_or(|until| id < until);
-        let mut differing = Checksums::new();
-        self.scan(|id, _| {
-            if is_asked(id) {
-                add(&mut differing, id);
-            }
-        })?;
+        self.update()?;
+        let mut differing = self.checksums(&request)?;
         differing.retain(|period, sum| request.checksums.get(period) != Some(sum));
         let (mut page, mut size, mut next) = (BTreeMap::new(), 0, request.until);
-        if !differing.is_empty() {
-            self.scan(|id, line| {
+        for (path, summary) in &self.summaries {
+            let is_late = summary.bounds.zip(next).is_some_and(|((least, _), next)| least >= next);
+            if is_late || !summary.checksums.keys().any(|it| differing.contains_key(it)) {
+                continue;
+            }
+            scan_file(path, |id, line| {
                 let is_wanted = id >= request.from
                     && next.is_none_or(|next| id < next)
                     && differing.contains_key(&(id.tick >> PERIOD_BITS));

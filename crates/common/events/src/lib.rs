@@ -33,7 +33,7 @@ pub use event::{
     ActionResult, At, Cause, Draft, Event, EventData, FencingResult, Key, Kind, NodeState,
     Provision, Ran, ResourceState, Step,
 };
-pub use exchange::Collection;
+pub use exchange::{Collection, Replier};
 pub use filter::Filter;
 pub use follow::{Follower, JournalUpdate};
 pub use id::{Clock, EventId, InvalidId};

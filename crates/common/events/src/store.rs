@@ -44,6 +44,16 @@ fn read_from(path: &Path, offset: u64) -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
+/// Calls `visit` with the id and the text of each line.
+pub(crate) fn scan_file(path: &Path, mut visit: impl FnMut(EventId, &[u8])) -> io::Result<()> {
+    for line in lines(&read_from(path, 0)?) {
+        if let Some(id) = record::id_of(line) {
+            visit(id, line);
+        }
+    }
+    Ok(())
+}
+
 impl Journal {
     /// This node's journal.
     pub fn local() -> Journal {
@@ -78,18 +88,15 @@ impl Journal {
         read_from(&self.path(segment), offset)
     }
 
-    /// Calls `visit` with the id and the text of each line. A line may be visited twice.
-    pub(crate) fn scan(&self, mut visit: impl FnMut(EventId, &[u8])) -> io::Result<()> {
+    /// The open records come last, so that they include those of a segment deleted meanwhile.
+    pub(crate) fn files(&self) -> io::Result<Vec<PathBuf>> {
         let segments = self.segments()?.into_iter().map(|it| self.path(it));
-        // The open records come last, so that they include those of a segment deleted meanwhile.
-        for path in segments.chain([self.folder.join(OPEN_FILE)]) {
-            for line in lines(&read_from(&path, 0)?) {
-                if let Some(id) = record::id_of(line) {
-                    visit(id, line);
-                }
-            }
-        }
-        Ok(())
+        Ok(segments.chain([self.folder.join(OPEN_FILE)]).collect())
+    }
+
+    /// As [`scan_file`] for all files. A line may be visited twice.
+    pub(crate) fn scan(&self, mut visit: impl FnMut(EventId, &[u8])) -> io::Result<()> {
+        self.files()?.iter().try_for_each(|path| scan_file(path, &mut visit))
     }
 
     /// The last `count` records, in the order of writing.

@@ -154,16 +154,23 @@ fn only_the_periods_that_differ_are_transferred() {
     let filter = Filter::default();
     let mut collection = Collection::new(&filter);
     collection.add_journal(&ours).unwrap();
-    let (mut from, mut replies) = (None, Vec::new());
+    let (mut from, mut replies, mut replier) = (None, Vec::new(), Replier::new(theirs.clone()));
     while replies.is_empty() || from.is_some() {
-        let reply = theirs.reply(&collection.request(from)).unwrap();
+        let reply = replier.reply(&collection.request(from)).unwrap();
         from = collection.add_reply(&reply).unwrap();
         replies.push(reply);
     }
     assert!(replies.len() > 2 && replies.iter().all(|one| one.len() < 100_000));
     assert!(!replies.concat().contains("both") && !replies.concat().contains('\u{ffff}'));
+    // The replier has read these files before.
+    theirs.writer().unwrap().append(&[line(&mut clock, NOW * 3, "later")]).unwrap();
+    while let Some(next) =
+        collection.add_reply(&replier.reply(&collection.request(from)).unwrap()).unwrap()
+    {
+        from = Some(next);
+    }
     assert_eq!(collection.into_events(), theirs.read(&filter).unwrap());
-    assert!(theirs.reply("{}").is_err());
+    assert!(replier.reply("{}").is_err());
 }
 
 #[test]

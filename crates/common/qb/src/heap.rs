@@ -19,6 +19,17 @@ pub fn trim() {
     }
 }
 
+/// Makes malloc return the end of each thread's heap once it is free, which [`trim`] does only for the
+/// main thread. By default, malloc keeps twice the size of the largest block that it has freed.
+pub fn limit_reserve() {
+    // SAFETY: this only sets tuning parameters of malloc and free.
+    #[cfg(target_env = "gnu")]
+    unsafe {
+        libc::mallopt(libc::M_MMAP_THRESHOLD, 1 << 20);
+        libc::mallopt(libc::M_TRIM_THRESHOLD, 1 << 20);
+    }
+}
+
 const PERIOD: Duration = Duration::from_secs(1);
 /// A process that uses more processor time in a period is busy, and needs the memory again.
 const BUSY: Duration = Duration::from_millis(20);

@@ -81,7 +81,10 @@ fn serve(name: &Name, trigger: &Trigger, saved: &mut Saved) {
             process.core.on_event(process.now());
         }
         if process.now() >= process.core.next_deadline() {
-            match process.round(name, saved) {
+            let result = process.round(name, saved);
+            // Reading a full journal takes about 20 MB.
+            qb::heap::trim();
+            match result {
                 Ok(Continue(())) => {}
                 Ok(Break(())) => return,
                 Err(why) => {

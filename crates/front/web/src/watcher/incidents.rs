@@ -34,6 +34,7 @@ pub(super) struct Incidents {
 
 impl Incidents {
     pub fn start() -> io::Result<Incidents> {
+        qb::heap::limit_reserve();
         let (wake, woken) = sync_channel(1);
         let incidents = Incidents {
             latest: Arc::default(),
@@ -56,6 +57,8 @@ impl Incidents {
                 all.retain(Incident::has_open_downtime);
                 all.extend(recent);
                 *latest.lock().unwrap_or_else(PoisonError::into_inner) = Arc::new(all);
+                // Reading a full journal takes about 20 MB.
+                qb::heap::trim();
                 // A full journal takes long to read. To limit the load on the processor, collect
                 // the events of a pause.
                 let earliest = Instant::now() + PAUSE_MIN.max(3 * began.elapsed());

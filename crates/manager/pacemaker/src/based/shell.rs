@@ -5,6 +5,7 @@
 
 use std::io;
 use std::sync::Arc;
+use std::sync::{LazyLock, Mutex, PoisonError};
 
 use base::options::{self, Opt, Parsed, UsageError, flag, value};
 use base::{CrmExit, Time};
@@ -55,7 +56,9 @@ fn read_history(request: &xml::Element) -> Result<xml::Element, ResultCode> {
         return super::unit_log::answer(data);
     }
     let answer = if data.name() == "events" {
-        events::Journal::local().reply(&data.text()).map(|answer| {
+        static REPLIER: LazyLock<Mutex<events::Replier>> =
+            LazyLock::new(|| Mutex::new(events::Replier::new(events::Journal::local())));
+        REPLIER.lock().unwrap_or_else(PoisonError::into_inner).reply(&data.text()).map(|answer| {
             let mut reply = xml::Element::new("events");
             reply.push_text(answer);
             reply
