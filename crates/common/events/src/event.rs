@@ -236,6 +236,9 @@ pub enum EventData {
     UncleanStart {
         /// The last sign of life of that run.
         last_alive: At,
+        /// The run ended within so many seconds after that. `None` means 1.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        within_s: Option<u32>,
         /// Whether a watchdog reset the machine; `None` if no watchdog device reports that.
         watchdog: Option<bool>,
     },

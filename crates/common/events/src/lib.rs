@@ -23,6 +23,7 @@ mod open;
 mod record;
 pub mod recorder;
 mod settling;
+pub mod signs;
 mod store;
 mod submit;
 #[cfg(test)]

@@ -101,12 +101,15 @@ impl EventData {
             EventData::TokenLost { after_s } => {
                 format!("{node} has received no token for {after_s:.1} s.")
             }
-            EventData::UncleanStart { last_alive, watchdog } => {
+            EventData::UncleanStart { last_alive, within_s, watchdog } => {
                 let how = match watchdog {
                     Some(true) => "a reset by its watchdog",
                     _ => "a crash, a reset or a power cut",
                 };
-                format!("{node} has started after {how}. It last ran at {last_alive}.")
+                let later =
+                    within_s.filter(|it| *it > 1).map(|it| format!(", or up to {it} s later"));
+                let later = later.unwrap_or_default();
+                format!("{node} has started after {how}. It last ran at {last_alive}{later}.")
             }
             EventData::DaemonEnded { daemon, signal, status, result } => {
                 let how = match (signal, status) {

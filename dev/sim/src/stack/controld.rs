@@ -464,8 +464,14 @@ impl Host {
         let core = recorder::Recorder::new(env.now, id_of(self.at), &self.name, &journal.records);
         journal.cores = Some((Observer::default(), core));
         let was_reset = std::mem::take(&mut journal.was_reset);
-        let unclean =
-            |last_alive| Draft::new(EventData::UncleanStart { last_alive, watchdog: None });
+        journal.signs = Default::default();
+        let unclean = |(last_alive, seconds)| {
+            Draft::new(EventData::UncleanStart {
+                last_alive,
+                within_s: Some(seconds),
+                watchdog: None,
+            })
+        };
         let draft = journal.alive.filter(|_| was_reset).map(unclean);
         self.record(env, draft);
     }
@@ -521,16 +527,19 @@ impl Host {
     ) {
         let (runs, journal) = (self.controller().is_some(), &mut self.journal);
         let Some((_, core)) = journal.cores.as_mut().filter(|_| runs) else { return };
-        journal.alive = Some(wall_time(env.clock, env.now));
         inputs.into_iter().for_each(|input| core.handle_input(env.now, input));
         core.handle_timeout(env.now);
         while let Some(output) = core.poll_output() {
             match output {
                 recorder::Output::Store(line) => {
+                    journal.signs.handle_input(env.now, events::signs::Urgency::of(&line));
                     journal.records.extend(Record::decode(line.as_bytes()))
                 }
                 recorder::Output::Send(message) => journal.unsent.push(message),
             }
+        }
+        if let Some(interval) = journal.signs.handle_timeout(env.now) {
+            journal.alive = Some((wall_time(env.clock, env.now), interval.as_secs() as u32));
         }
     }
 }

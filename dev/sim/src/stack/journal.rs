@@ -4,6 +4,7 @@
 //! nodes, single fence devices and resources that ran twice are missing.
 
 use events::recorder::Recorder;
+use events::signs::Signs;
 use events::{At, Record};
 use pacemaker::journal::observer::Observer;
 
@@ -16,8 +17,9 @@ pub(crate) struct Journal {
     pub(crate) records: Vec<Record>,
     /// The messages for the other recorders.
     pub(crate) unsent: Vec<Vec<u8>>,
-    /// The last sign of life, until the controller exits in an orderly way.
-    pub(super) alive: Option<At>,
+    pub(super) signs: Signs,
+    /// The last sign of life and the seconds until the next, until the controller exits in an orderly way.
+    pub(super) alive: Option<(At, u32)>,
     pub(crate) was_reset: bool,
 }
 

@@ -5,12 +5,12 @@ use std::fs::{self, File};
 use std::io;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
+use std::sync::mpsc::{Receiver, RecvTimeoutError};
 
+use events::signs::{Signs, Urgency};
 use events::{At, Draft, EventData};
+use qb::mainloop::now;
 
-/// Every other write is synced, so a power cut loses at most one second.
-const INTERVAL: Duration = Duration::from_millis(500);
 /// `WDIOF_CARDRESET` of the kernel's watchdog interface: the watchdog caused the last boot.
 const CARD_RESET: u32 = 0x20;
 
@@ -20,9 +20,15 @@ fn path() -> PathBuf {
 
 /// The event for a previous run that ended without a shutdown. Call it only after a boot.
 pub(super) fn unclean_start() -> Option<Draft> {
-    let last_alive = fs::read_to_string(path()).ok()?.trim().parse().ok()?;
+    let (last_alive, within_s) = parse(&fs::read_to_string(path()).ok()?)?;
     let watchdog = was_reset_by_watchdog(Path::new("/sys/class/watchdog"));
-    Some(Draft::new(EventData::UncleanStart { last_alive, watchdog }))
+    Some(Draft::new(EventData::UncleanStart { last_alive, within_s, watchdog }))
+}
+
+/// The time, and the seconds until the next sign. Release 0.4.0 wrote only the time, each second.
+fn parse(text: &str) -> Option<(At, Option<u32>)> {
+    let mut words = text.split_whitespace();
+    Some((words.next()?.parse().ok()?, words.next().and_then(|it| it.parse().ok())))
 }
 
 fn was_reset_by_watchdog(devices: &Path) -> Option<bool> {
@@ -33,21 +39,25 @@ fn was_reset_by_watchdog(devices: &Path) -> Option<bool> {
     statuses.map(|status| status & CARD_RESET != 0).max()
 }
 
-/// Writes the file until the process ends or a write fails.
-pub(super) fn keep(node: &str) -> io::Result<()> {
+/// Writes the file whenever [`Signs`] says so, until `events` is closed or a write fails.
+pub(super) fn keep(node: &str, events: &Receiver<Urgency>) -> io::Result<()> {
     // This creates the folder with the right owner.
     drop(events::Journal::local().writer()?);
     // A full disk must not end the signs of life, which need no space.
     let _ = events::Journal::local().store_node_name(node);
     let file = File::options().write(true).create(true).truncate(false).open(path())?;
-    // The text has a fixed length, so that a write changes one sector and needs no free space.
-    let write = || file.write_all_at(format!("{}\n", At::now()).as_bytes(), 0);
+    let mut signs = Signs::default();
     loop {
-        write()?;
-        file.sync_data()?;
-        std::thread::sleep(INTERVAL);
-        write()?;
-        std::thread::sleep(INTERVAL);
+        if let Some(interval) = signs.handle_timeout(now()) {
+            // The text has a fixed length, so that a write changes one sector and needs no free space.
+            file.write_all_at(format!("{} {:4}\n", At::now(), interval.as_secs()).as_bytes(), 0)?;
+            file.sync_data()?;
+        }
+        match events.recv_timeout(signs.next_deadline().since(now())) {
+            Ok(first) => signs.handle_input(now(), events.try_iter().fold(first, Urgency::max)),
+            Err(RecvTimeoutError::Timeout) => {}
+            Err(RecvTimeoutError::Disconnected) => return Ok(()),
+        }
     }
 }
 
@@ -59,6 +69,13 @@ pub(super) fn end() {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_file_of_an_earlier_release_has_no_interval() {
+        assert_eq!(parse("1970-01-01T00:00:01.500Z\n"), Some((At(1500), None)));
+        assert_eq!(parse("1970-01-01T00:00:01.500Z   60\n"), Some((At(1500), Some(60))));
+        assert_eq!(parse(""), None);
+    }
 
     #[test]
     fn any_watchdog_can_report_the_reset() {

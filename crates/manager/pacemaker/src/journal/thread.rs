@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
 use std::os::fd::OwnedFd;
-use std::sync::mpsc::{Receiver, SyncSender, channel, sync_channel};
+use std::sync::mpsc::{Receiver, Sender, SyncSender, channel, sync_channel};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -12,6 +12,7 @@ use base::NodeId;
 use corosync_client::cpg::{self, Cpg};
 use corosync_client::{CsError, retry};
 use events::recorder::{Input, Output, Recorder};
+use events::signs::Urgency;
 use events::{At, Draft, EventData, Inbox, Journal};
 use qb::mainloop::{Interest, Loop, Token, now};
 use rustix::event::EventfdFlags;
@@ -99,9 +100,10 @@ impl RecorderThread {
         })?;
         let (name, inputs) = (name.to_owned(), Arc::clone(&shared));
         let (queue, node) = (Arc::clone(&shared), name.clone());
+        let (signs, stored) = channel();
         std::thread::Builder::new().name("events-alive".into()).spawn(move || {
             queue.send(has_booted.then(alive::unclean_start).flatten().map(Input::Draft));
-            if let Err(error) = alive::keep(&node) {
+            if let Err(error) = alive::keep(&node, &stored) {
                 base::info!("A crash of this node will not be recorded with its time: {error}");
             }
         })?;
@@ -118,7 +120,8 @@ impl RecorderThread {
             let core = Recorder::new(now(), own, &name, &latest);
             drop(latest);
             let (names, unsent) = (BTreeMap::new(), VecDeque::new());
-            if let Err(error) = (Shell { lp, own, core, cpg, names, unsent, disk }).run(&inputs) {
+            let shell = Shell { lp, own, core, cpg, names, unsent, disk, signs };
+            if let Err(error) = shell.run(&inputs) {
                 base::error!(
                     "The journal of events has stopped recording: {error}. Resources are not \
                      affected. To resume recording, restart Pacemaker on this node"
@@ -167,6 +170,7 @@ struct Shell {
     names: BTreeMap<NodeId, String>,
     unsent: VecDeque<Vec<u8>>,
     disk: SyncSender<String>,
+    signs: Sender<Urgency>,
 }
 
 impl Shell {
@@ -246,7 +250,10 @@ impl Shell {
     fn drain(&mut self) {
         while let Some(output) = self.core.poll_output() {
             match output {
-                Output::Store(record) => drop(self.disk.try_send(record)),
+                Output::Store(record) => {
+                    let _ = self.signs.send(Urgency::of(&record));
+                    let _ = self.disk.try_send(record);
+                }
                 Output::Send(message) => {
                     self.unsent.extend((self.unsent.len() < QUEUE_MAX).then_some(message));
                 }

@@ -19,6 +19,15 @@ pub(super) fn last_alive_on_axis(event: &Event, now: i64) -> Option<i64> {
     Some(now - event.at.0.saturating_sub(last_alive.0).max(0))
 }
 
+/// How much later than its last sign of life the node of an unclean start may have gone down. The
+/// second between two signs of a node in trouble counts as none.
+pub(super) fn unwatched_ms(event: &Event) -> i64 {
+    match event.data {
+        EventData::UncleanStart { within_s: Some(seconds @ 2..), .. } => ms(seconds.into()),
+        _ => 0,
+    }
+}
+
 #[derive(Default)]
 pub(super) struct Axis {
     /// How far each recorder's clock is ahead of the axis, in milliseconds.

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use events::{Cause, Event, EventData, NodeState};
 
-use super::axis::{last_alive_on_axis, ms};
+use super::axis::{last_alive_on_axis, ms, unwatched_ms};
 pub use super::finding::{CauseKind, IncidentCause};
 pub(super) use super::finding::{Placed, SLACK_MS, quote};
 use super::missed::Fencings;
@@ -104,6 +104,11 @@ impl<'a> Evidence<'a> {
             .filter(|it| it.0 > since)
             .find_map(|(at, event)| Some((last_alive_on_axis(event, *at)?, *event)));
         let end = end.filter(|(alive, _)| back.is_none_or(|back| *alive < back));
+        // An idle node writes rarely. Had it run on without the others, it would have written again.
+        let end = end.map(|(alive, boot)| {
+            let at_most = alive + unwatched_ms(boot);
+            (loss.last_token.map_or(alive, |token| token.clamp(alive, at_most)), boot)
+        });
         let failure = Failure { node, loss, since, own, end };
         let found = failure.engine_ended().or_else(|| failure.frozen());
         let found = found.or_else(|| self.fencings.hit_instead(node, end.map_or(since, |it| it.0)));
@@ -182,7 +187,7 @@ struct Failure<'a> {
     loss: Loss,
     since: i64,
     own: &'a [Placed<'a>],
-    /// Its last sign of life, if it went down without a shutdown.
+    /// When it went down, as far as its signs of life show, if it did so without a shutdown.
     end: Option<Placed<'a>>,
 }
 
@@ -244,7 +249,9 @@ impl<'a> Failure<'a> {
         let is_at_once = match self.loss.last_token {
             Some(token) => (alive - token).abs() <= SLACK_MS && alive < self.loss.noticed - SYNC_MS,
             // It was back before the token timed out.
-            None => (SLACK_MS..=RECENT_MS).contains(&(self.loss.noticed - alive)),
+            None => {
+                (SLACK_MS..=RECENT_MS + unwatched_ms(boot)).contains(&(self.loss.noticed - alive))
+            }
         };
         // If its clock is behind, a node that was cut off and then fenced seems to end in time.
         let had_trouble = self

@@ -39,11 +39,16 @@ pub(super) type Placed<'a> = (i64, &'a Event);
 
 pub(super) fn quote(event: &Event) -> String {
     match event.data {
-        EventData::UncleanStart { last_alive, .. } => format!(
-            "{} Last sign of life on the disk of {}; no shutdown followed.",
-            time_of_day(last_alive.0),
-            event.node
-        ),
+        EventData::UncleanStart { last_alive, within_s, .. } => {
+            let next =
+                within_s.filter(|it| *it > 1).map(|it| format!(" The next was due {it} s later."));
+            format!(
+                "{} Last sign of life on the disk of {}; no shutdown followed.{}",
+                time_of_day(last_alive.0),
+                event.node,
+                next.unwrap_or_default()
+            )
+        }
         EventData::EngineExit { says: Some(ref says), .. } => {
             format!("{} {} {says}", time_of_day(event.at.0), event.text)
         }

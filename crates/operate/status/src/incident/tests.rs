@@ -40,9 +40,9 @@ fn events(lines: &str) -> Vec<Event> {
             ["alone"] => {
                 (words[1], EventData::Quorum { quorate: false, members: vec![words[1].into()] })
             }
-            ["boot", alive, watchdog] => {
-                let watchdog = watchdog.parse().ok();
-                (words[1], EventData::UncleanStart { last_alive: at(alive), watchdog })
+            ["boot", alive, watchdog, ref within @ ..] => {
+                let (watchdog, within_s) = (watchdog.parse().ok(), within.concat().parse().ok());
+                (words[1], EventData::UncleanStart { last_alive: at(alive), within_s, watchdog })
             }
             ["link", peer] => (words[1], EventData::Link { peer: peer.into(), link: 0, up: false }),
             ["paused", for_s] => (words[1], EventData::Paused { for_s: for_s.parse().unwrap() }),

@@ -324,11 +324,14 @@ impl Tracker {
     fn apply_reset(&mut self, at: usize, id: &str) {
         let (case, service) = (&mut self.cases[at], self.services.entry(id.into()).or_default());
         let has_run = !service.serving.is_empty() || service.stopped.is_none();
-        if case.has_reset() && has_run && service.down_in.is_none() && service.up < Some(case.first)
+        if let Some(since) = case.reset()
+            && has_run
+            && service.down_in.is_none()
+            && service.up < Some(since.latest)
         {
             let nodes = Vec::from_iter(std::mem::take(&mut service.serving));
-            case.begin_outage(id, nodes, Since::exactly(case.first));
-            service.go_down(at, case.first);
+            case.begin_outage(id, nodes, since.not_before(service.up));
+            service.go_down(at, since.latest);
         }
     }
 

@@ -27,6 +27,10 @@ fn a_cause_needs_its_evidence() {
         ("", "200 n1 boot 112 false;", Unknown),
         // The disk had stopped long before.
         ("", "200 n1 boot 40 false;", Unknown),
+        // It was idle, and its next sign was due after the last token, or long before.
+        ("", "200 n1 boot 41 false 60;", Halted),
+        ("", "200 n1 boot 30 false 60;", Unknown),
+        ("105 n1 token 5;", "200 n1 boot 112 false 1;", Network),
         // n3 failed first.
         ("102 n1 link n3; 105 n1 token 5;", "200 n1 boot 105 false;", Unknown),
         // Its clock is 12 s behind.
@@ -43,6 +47,16 @@ fn a_cause_needs_its_evidence() {
         let report = incident.report(None, 0).join("\n");
         assert!(cause.evidence.iter().chain([&cause.text]).all(|it| report.contains(it)));
     }
+}
+
+#[test]
+fn a_power_cut_of_all_idle_nodes_has_two_bounds() {
+    let all = incidents(
+        "50 n1 start web n1; 300 n1 boot 51 false 60; 301 n2 boot 108 false 60; \
+         310 n1 decide start:web:n1; 311 n1 start web n1",
+    );
+    let [one] = &all[..] else { panic!("{all:?}") };
+    assert_eq!((one.services[0].at_least_s, one.services[0].down_s), (Some(200.0), Some(260.0)));
 }
 
 #[test]

@@ -87,6 +87,13 @@ impl Case {
         self.has_kind(FailureKind::Reset)
     }
 
+    /// When the first node went down that no other has recorded as lost.
+    pub fn reset(&self) -> Option<Since> {
+        let nodes = self.record.failures.iter().filter(|it| it.kind == FailureKind::Reset);
+        let latest = nodes.filter_map(|it| Some(self.nodes_down.get(&it.node)?.latest)).min()?;
+        Some(Since::between(self.first, latest.max(self.first)))
+    }
+
     pub fn has_node(&self, node: &str) -> bool {
         self.nodes_down.contains_key(node)
     }
@@ -255,18 +262,18 @@ impl Case {
         self.record.failures.push(failure);
     }
 
-    /// Notes that a node has booted after it went down at `alive`. Returns whether this is the first
+    /// Notes that a node has booted after it went down at `end`. Returns whether this is the first
     /// sign that it was down.
-    pub fn note_boot(&mut self, event: &Event, now: i64, alive: i64) -> bool {
+    pub fn note_boot(&mut self, event: &Event, now: i64, end: Since) -> bool {
         let begun = self.fencing_begun.get(&event.node);
         if let Some(fencing) = self.fencing.get_mut(&event.node) {
             fencing.went_down |=
-                begun.is_some_and(|it| (-SLACK_MS..=GAP_MS).contains(&(alive - it)));
+                begun.is_some_and(|it| (-SLACK_MS..=GAP_MS).contains(&(end.earliest - it)));
         }
         let is_new = !self.has_node(&event.node);
         if is_new {
             self.count(event, now);
-            self.nodes_down.insert(event.node.clone(), Since::exactly(alive));
+            self.nodes_down.insert(event.node.clone(), end);
             self.awaits_decision = true;
         }
         is_new

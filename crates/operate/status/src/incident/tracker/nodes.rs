@@ -6,6 +6,7 @@ use scheduler::text::{NEVER_SEEN, NO_MEMBER};
 use super::case::Case;
 use super::outage::Since;
 use super::{GAP_MS, SAME_LOSS_MS, Tracker};
+use crate::incident::axis::unwatched_ms;
 use crate::incident::cause::Loss;
 use crate::incident::{FailureKind, IncidentFencing};
 
@@ -59,7 +60,8 @@ impl Tracker {
         watchdog: Option<bool>,
     ) {
         // A node that hangs is lost some time before its watchdog resets it.
-        let node = &event.node;
+        let (node, end) =
+            (&event.node, Since::between(alive, now.min(alive + unwatched_ms(event))));
         let joined = self.joined.get(node).copied().filter(|at| *at <= alive);
         let is_its_end = |at: &i64| {
             Some(*at) > joined && (joined.is_some() || alive - at <= GAP_MS)
@@ -69,16 +71,20 @@ impl Tracker {
         let at = match self.find(|case| case.node_times.get(node).is_some_and(is_its_end)) {
             Some(at) => {
                 // It has booted before the others noticed its loss, or its fencing was confirmed.
-                if self.cases[at].note_boot(event, now, alive) {
+                if self.cases[at].note_boot(event, now, end) {
                     self.apply_node_down(at, node);
                 }
                 at
             }
             None => {
-                let is_same = |it: &Case| it.has_reset() && (it.first - alive).abs() <= GAP_MS;
+                let is_same = |it: &Case| {
+                    it.reset().is_some_and(|it| {
+                        it.earliest - GAP_MS <= end.latest && end.earliest <= it.latest + GAP_MS
+                    })
+                };
                 let at = self.enter(self.find(is_same), event, now);
                 let case = &mut self.cases[at];
-                case.add_node_failure(FailureKind::Reset, event, now, Since::exactly(alive));
+                case.add_node_failure(FailureKind::Reset, event, now, end);
                 at
             }
         };
