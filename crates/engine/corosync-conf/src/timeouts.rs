@@ -1,4 +1,6 @@
 //! The timeouts that follow from the token timeout. Each must outlast the one before it.
+//!
+//! `spec/watchdog.md` has the reasons for the margins.
 
 use totem::Config;
 
@@ -12,6 +14,8 @@ pub const DEVICE_SYNC_TIMEOUT_MS: u32 = 30_000;
 
 /// How much later than its timeout sbd may reset a node. Up to 4.3 s were measured.
 const SBD_DELAY_MS: u32 = 5000;
+/// How much longer than a pause of its node sbd may leave the watchdog alone.
+const PAUSE_MARGIN_S: u32 = 3;
 
 /// All are in milliseconds, except where the name says otherwise.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -19,24 +23,25 @@ pub struct Timeouts {
     pub token: u32,
     /// From a failure to the new membership: the token timeout, and `consensus`.
     pub detection: u32,
+    /// Without one, the next two are the values that it would get.
+    pub has_witness: bool,
     /// `quorum.device.timeout`. A client gives up its vote after this time without an answer. The
     /// witness drops a silent client after 1.2 times as long.
     pub witness: u32,
     /// `quorum.device.sync_timeout`: how long a new membership waits for the witness.
     pub witness_sync: u32,
     /// sbd resets a node that has been blocked or without quorum for this long. A healthy node is
-    /// blocked during the detection and the wait for the witness.
+    /// blocked during the detection, and during the wait for a witness.
     pub watchdog_s: u32,
 }
 
 impl Timeouts {
-    /// The values to configure for this token timeout.
+    /// The values for this token timeout, in a cluster that has no witness yet.
     pub fn of_token(token: u32) -> Timeouts {
         Timeouts::new(token, Config::default_consensus_ms(token), None)
     }
 
-    /// The values that a configuration with `nodes` listed nodes has or needs. Without a witness,
-    /// the watchdog leaves room for one, so that adding it needs no restart.
+    /// The values that a configuration with `nodes` listed nodes has or needs.
     pub fn of_map(map: &Map, nodes: usize) -> Timeouts {
         let Timing { token, consensus, .. } = Timing::read(map, nodes);
         Timeouts::new(token, consensus, device_timeouts(map))
@@ -60,8 +65,33 @@ impl Timeouts {
         // A busy witness must not lose its clients just because the ring is fast.
         let derived = token.saturating_mul(2).clamp(3000, 150_000);
         let (witness, witness_sync) = device.unwrap_or((derived, 2 * derived));
-        let watchdog_s = detection.saturating_add(witness_sync).div_ceil(1000) + 2;
-        Timeouts { token, detection, witness, witness_sync, watchdog_s }
+        let mut alone =
+            Timeouts { token, detection, has_witness: false, witness, witness_sync, watchdog_s: 0 };
+        alone.watchdog_s =
+            (detection.div_ceil(1000) + PAUSE_MARGIN_S).max(alone.latest_reset_ms() / 1000 + 1);
+        if device.is_some() { alone.with_witness() } else { alone }
+    }
+
+    /// The values once the cluster has a witness.
+    pub fn with_witness(self) -> Timeouts {
+        let watchdog_s = self.detection.saturating_add(self.witness_sync).div_ceil(1000) + 2;
+        Timeouts { has_witness: true, watchdog_s, ..self }
+    }
+
+    /// How long a new membership may block a healthy node.
+    pub fn blocked_ms(&self) -> u32 {
+        self.detection.saturating_add(if self.has_witness { self.witness_sync } else { 0 })
+    }
+
+    /// How much later than one watchdog timeout after the others' new membership sbd may reset a
+    /// node that was cut off: it may form its own ring `consensus` later.
+    fn latest_reset_ms(&self) -> u32 {
+        self.detection.saturating_sub(self.token).saturating_add(SBD_DELAY_MS)
+    }
+
+    /// Whether this watchdog timeout resets no healthy node, and a lost one within twice its time.
+    pub fn allows_watchdog(&self, watchdog_s: u32) -> bool {
+        watchdog_s.saturating_mul(1000) > self.blocked_ms().max(self.latest_reset_ms())
     }
 
     /// With the timeout that sbd really uses, if that is longer.
@@ -118,14 +148,28 @@ mod tests {
     #[test]
     fn each_timeout_outlasts_the_one_before() {
         for token in [100, 1000, 3650, 10_000, 60_000] {
-            let it = Timeouts::of_token(token);
+            let alone = Timeouts::of_token(token);
+            assert!(alone.allows_watchdog(alone.watchdog_s), "{alone:?}");
+            assert!(alone.watchdog_s * 1000 >= alone.detection + 3000, "{alone:?}");
+            let it = alone.with_witness();
+            assert!(it.allows_watchdog(it.watchdog_s) && it.watchdog_s >= alone.watchdog_s);
             let wait_s = reset_wait_s(it.watchdog_s);
             assert!(it.witness_sync > it.witness * 6 / 5, "{it:?}");
             assert!(it.watchdog_s * 1000 > it.detection + it.witness_sync, "{it:?}");
             assert!(wait_s * 1000 > it.settled_ms() && fencing_s(wait_s) > wait_s, "{it:?}");
         }
         let lan = Timeouts::of_token(1000);
-        assert_eq!((lan.detection, lan.witness, lan.watchdog_s), (2200, 3000, 11));
+        assert_eq!((lan.detection, lan.witness), (2200, 3000));
+    }
+
+    #[test]
+    fn the_watchdog_waits_for_a_witness_only_where_there_is_one() {
+        for (token, alone_s, with_witness_s) in [(1000, 7, 11), (3000, 10, 21), (10_000, 25, 64)] {
+            let it = Timeouts::of_token(token);
+            assert_eq!((it.watchdog_s, it.with_witness().watchdog_s), (alone_s, with_witness_s));
+        }
+        let usual = Timeouts::of_token(3000);
+        assert!(!usual.allows_watchdog(8) && !usual.with_witness().allows_watchdog(10));
     }
 
     #[test]

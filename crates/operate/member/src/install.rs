@@ -11,6 +11,8 @@ use corosync_client::cfg::Cfg;
 use corosync_client::{CsError, retry};
 use corosync_conf::accepted::{self, Accepted};
 use corosync_conf::machine::read_config;
+use corosync_conf::text::Conf;
+use corosync_conf::timeouts::Timeouts;
 use corosync_conf::{file, key};
 
 use crate::error::Error;
@@ -18,6 +20,8 @@ use crate::files::{self, FileTransaction, NewFile};
 use crate::host::Host;
 use crate::job::{Attempt, Files, Job, Secret, SecretKind};
 use crate::nodes::{Node, names};
+use crate::question::{Answer, Question};
+use crate::sbd;
 use crate::service::Secrets;
 
 pub(crate) fn secret_path(kind: SecretKind, conf: &[u8]) -> PathBuf {
@@ -74,7 +78,23 @@ pub(crate) fn require_loaded() -> Result<(), Error> {
 
 pub(crate) fn check(host: &dyn Host, job: &Job, secrets: Option<&Secrets>) -> Result<(), Error> {
     let new_key = secrets.filter(|_| job.secret_kind == Some(SecretKind::ClusterKey));
-    check_files(host, &job.confs, new_key.map(|it| &it.new))
+    check_files(host, &job.confs, new_key.map(|it| &it.new))?;
+    check_watchdog(host, job)
+}
+
+/// A job that restarts sbd gives it the timeout for its last `corosync.conf`.
+fn check_watchdog(host: &dyn Host, job: &Job) -> Result<(), Error> {
+    let of = |conf: Option<&Vec<u8>>| Some(Timeouts::of_conf(&Conf::parse(conf?).ok()?));
+    let (Some(old), Some(new)) = (of(job.confs.first()), of(job.confs.last())) else {
+        return Ok(());
+    };
+    if new.watchdog_s <= old.watchdog_s || job.steps.iter().any(|it| it.0.restarts().is_some()) {
+        return Ok(());
+    }
+    match host.answer(&Question::Sbd(sbd::Question::default())) {
+        Answer::Sbd(report) => sbd::check_growth(&report, &old, &new).map_err(Error::Refused),
+        _ => Ok(()),
+    }
 }
 
 /// The first step of a job with these versions of `corosync.conf`.

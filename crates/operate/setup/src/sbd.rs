@@ -10,7 +10,7 @@ pub(crate) mod local;
 pub(crate) mod restart;
 
 pub use change::{Progress, change, enable, is_used, prepare, purge, reports, write};
-pub(crate) use change::{for_token, plan_change};
+pub(crate) use change::{for_token, for_witness, plan_change};
 pub use local::dump_headers;
 pub use member::sbd::options::{OPTIONS, devices};
 pub(crate) use member::sbd::with_node;

@@ -36,8 +36,7 @@ fn short_limits(facts: &Facts, cluster: &Cluster) -> impl Iterator<Item = Proble
 
 fn sbd_margins(facts: &Facts, timeouts: &Timeouts) -> Option<Problem> {
     let watchdog_s = facts.sbd_watchdog_s?;
-    let witness = if facts.has_witness() { timeouts.witness_sync } else { 0 };
-    let blocked = timeouts.detection.saturating_add(witness);
+    let blocked = timeouts.blocked_ms();
     let advice = format!("run `quorate doctor --apply --token {}`", timeouts.token);
     if let Some(msgwait_s) = facts.sbd_msgwait_s.filter(|it| *it <= watchdog_s) {
         let what = format!(

@@ -134,9 +134,20 @@ pub fn links(title: &str, start: Start, edits: Vec<LinkEdit>) -> Job {
 }
 
 /// The clients start from the new files. The engines load them only after every node has the
-/// `vote`, so the cluster never counts on a vote that it does not get.
-pub fn witness(start: Start, conf: Vec<u8>, credentials: Secret, vote: Condition) -> Job {
+/// `vote`, so the cluster never counts on a vote that it does not get. Before that, `sbd` makes the
+/// watchdogs outlast the wait for the witness.
+pub fn witness(
+    start: Start,
+    conf: Vec<u8>,
+    credentials: Secret,
+    vote: Condition,
+    sbd: Option<&sbd::Change>,
+) -> Job {
     let mut job = Builder::new("set up the witness", start);
+    if let Some(change) = sbd {
+        check_turns(&mut job, change);
+        change_sbd(&mut job, change);
+    }
     let files = job.with_secret(conf, SecretKind::WitnessCredentials, credentials);
     job.install(files);
     if job.job.confs.first().is_some_and(|it| !witness::conf::is_configured(it)) {

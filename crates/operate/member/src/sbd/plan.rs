@@ -42,6 +42,8 @@ pub struct Request {
     pub allocate_s: Option<u32>,
     pub loop_s: Option<u32>,
     pub crashdump_s: Option<u32>,
+    /// The token timeout changes, so the timeouts that were derived from it need not stay.
+    pub has_new_token: bool,
 }
 
 pub type Reports = [(String, Report)];
@@ -142,6 +144,30 @@ fn headers<'a>(disks: &[String], reports: &'a Reports) -> Result<Vec<Option<&'a 
         found.push(header);
     }
     Ok(found)
+}
+
+/// Whether a running sbd has a shorter watchdog timeout than `derived`. That of its disks comes first.
+pub fn is_too_short(reports: &Reports, derived: &Timeouts) -> bool {
+    reports.iter().filter(|(_, it)| it.runs()).any(|(_, it)| {
+        let on_disks = it.disks.iter().flatten().flatten().map(|it| it.timeouts.watchdog_s).min();
+        on_disks.unwrap_or(it.settings.timeout_s) < derived.watchdog_s
+    })
+}
+
+/// Refuses a new `corosync.conf` for which a timeout that Quorate has derived would be too short. A
+/// join can lengthen the token timeout, and `add-witness` of release 0.4.0 does not change sbd.
+pub fn check_growth(report: &Report, old: &Timeouts, new: &Timeouts) -> Result<(), String> {
+    let Settings { timeout_s, is_derived, .. } = report.settings;
+    if !report.runs() || !is_derived || !old.allows_watchdog(timeout_s) {
+        return Ok(());
+    }
+    new.allows_watchdog(timeout_s).then_some(()).ok_or_else(|| {
+        format!(
+            "sbd's watchdog timeout of {timeout_s} s would be too short after this change. Run \
+             `crm sbd configure watchdog-timeout={}` first",
+            new.watchdog_s
+        )
+    })
 }
 
 /// Watchdog-only fencing relies on the loss of quorum.
@@ -273,7 +299,8 @@ fn check_method(
 }
 
 /// Returns the settings without the watchdog, the final timeouts, and the wait during the restarts.
-/// Longer timeouts that an administrator has chosen stay.
+/// Longer timeouts that an administrator has chosen stay. So does a derived one with room for a
+/// witness that the cluster lacks: its nodes must not restart only to shorten it.
 fn choose_timeouts(
     request: &Request,
     disks: &[String],
@@ -295,7 +322,10 @@ fn choose_timeouts(
     let on_disks = used.iter().map(|it| it.watchdog_s).max().unwrap_or(0);
     let own = running(nodes).filter(|it| !it.is_derived).map(|it| it.timeout_s.max(on_disks)).max();
     let chosen = timeout_s.or(own.filter(|it| *it >= derived.watchdog_s));
-    let watchdog_s = chosen.unwrap_or(derived.watchdog_s);
+    let fitting = derived.watchdog_s..=derived.with_witness().watchdog_s;
+    let earlier = running(nodes).map(|it| it.timeout_s).filter(|it| fitting.contains(it)).max();
+    let earlier = earlier.filter(|_| !request.has_new_token);
+    let watchdog_s = chosen.or(earlier).unwrap_or(derived.watchdog_s);
     if watchdog_s < derived.watchdog_s {
         return Err(format!(
             "a watchdog timeout of {watchdog_s} s could reset a healthy node while a membership \

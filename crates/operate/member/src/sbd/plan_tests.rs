@@ -49,7 +49,8 @@ fn options_of(cib: &Element) -> String {
 
 fn plan(disks: Disks, reports: &Reports, token: u32, cib: &Element) -> Result<Plan, String> {
     let request = Request { disks, ..Request::default() };
-    Plan::new(&request, request.disks(reports)?, reports, &Timeouts::of_token(token), cib)
+    let derived = Timeouts::of_token(token).with_witness();
+    Plan::new(&request, request.disks(reports)?, reports, &derived, cib)
 }
 
 const DEVICE: &str = "<primitive id='d' class='stonith' type='fence_sbd'/>";
@@ -104,6 +105,44 @@ fn an_administrators_timeout_is_raised_but_not_lowered() {
     let kept = plan(Disks::Keep, &reports, 1000, &cib).unwrap();
     assert_eq!((kept.restarts.len(), kept.timeouts.msgwait_s), (0, 90));
     assert_eq!(plan(Disks::Keep, &reports, 10_000, &cib).unwrap().timeouts.watchdog_s, 64);
+}
+
+#[test]
+fn without_a_witness_a_new_cluster_gets_the_short_timeouts_and_an_old_one_keeps_its_own() {
+    let request = Request { disks: Disks::Set(vec![]), ..Request::default() };
+    for (old_s, new_s, restarts) in [(0, 10, 2), (10, 10, 0), (21, 21, 0), (64, 10, 2)] {
+        let (reports, derived) = (nodes("", old_s), Timeouts::of_token(3000));
+        let plan = Plan::new(&request, vec![], &reports, &derived, &cib("", "")).unwrap();
+        assert_eq!((plan.timeouts.watchdog_s, plan.timeouts.msgwait_s), (new_s, 2 * new_s));
+        assert_eq!(plan.restarts.len(), restarts, "{old_s}");
+    }
+    let request = Request { has_new_token: true, ..Request::default() };
+    let plan = Plan::new(&request, vec![], &nodes("", 14), &Timeouts::of_token(3000), &cib("", ""));
+    assert_eq!(plan.unwrap().timeouts.watchdog_s, 10);
+}
+
+#[test]
+fn a_witness_needs_a_change_only_if_the_timeout_in_use_is_too_short() {
+    let derived = Timeouts::of_token(3000).with_witness();
+    for (disks, timeout_s, is_short) in
+        [("", 10, true), ("", 21, false), ("", 0, false), ("/a", 10, true)]
+    {
+        assert_eq!(is_too_short(&nodes(disks, timeout_s), &derived), is_short, "{timeout_s}");
+    }
+    let mut reports = nodes("/a", 60);
+    reports.iter_mut().for_each(|(_, it)| it.settings.timeout_s = 5);
+    assert!(!is_too_short(&reports, &derived));
+}
+
+#[test]
+fn a_change_must_not_outgrow_a_derived_timeout() {
+    let (old, mut report) = (Timeouts::of_token(3000), nodes("", 10).remove(0).1);
+    assert_eq!(check_growth(&report, &old, &Timeouts::of_token(3650)), Ok(()));
+    for (new, advice) in [(Timeouts::of_token(4300), "=13`"), (old.with_witness(), "=21`")] {
+        assert!(check_growth(&report, &old, &new).unwrap_err().contains(advice));
+    }
+    report.settings.is_derived = false;
+    assert_eq!(check_growth(&report, &old, &old.with_witness()), Ok(()));
 }
 
 #[test]
@@ -167,6 +206,6 @@ fn unsafe_changes_are_refused() {
         check_votes(2, votes(2, 1), false).is_err() && check_votes(2, votes(3, 2), true).is_err()
     );
     assert_eq!(check_votes(2, votes(3, 2), false), Ok(()));
-    let short = Request { timeout_s: Some(10), ..Request::default() };
+    let short = Request { timeout_s: Some(6), ..Request::default() };
     assert!(Plan::new(&short, vec![], &nodes("", 11), &Timeouts::of_token(1000), &empty).is_err());
 }

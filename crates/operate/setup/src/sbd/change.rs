@@ -12,8 +12,8 @@ use member::files::FileTransaction;
 use member::job::Job;
 use member::job::recipes::{self, SbdOrder};
 use member::sbd::{
-    Change, Disks, Edit, Plan, Question, Report, Request, State, check_votes, options,
-    why_sbd_must_run,
+    Change, Disks, Edit, Plan, Question, Report, Request, State, check_votes, is_too_short,
+    options, why_sbd_must_run,
 };
 use member::{Answer, Cluster, Error};
 use pacemaker_client::sbd::DiskTimeouts;
@@ -148,9 +148,23 @@ pub(crate) fn for_token(cluster: &mut Cluster, conf: &[u8]) -> Result<SbdOrder, 
     if !is_used() {
         return Ok(SbdOrder::Unused);
     }
-    let (_, change) = plan(cluster, &Request::default(), conf)?;
-    let grows = timeouts_of(conf)?.watchdog_s > timeouts_of(&cluster.conf)?.watchdog_s;
+    let (old, new) = (timeouts_of(&cluster.conf)?, timeouts_of(conf)?);
+    let request = Request { has_new_token: new.token != old.token, ..Request::default() };
+    let (_, change) = plan(cluster, &request, conf)?;
+    let grows = new.watchdog_s > old.watchdog_s;
     Ok(if grows { SbdOrder::Before(change) } else { SbdOrder::After(change) })
+}
+
+/// How sbd must change before the cluster gets the witness in `conf`, if at all.
+pub(crate) fn for_witness(cluster: &mut Cluster, conf: &[u8]) -> Result<Option<Change>, Error> {
+    if !is_used() {
+        return Ok(None);
+    }
+    let disks = Request::default().disks(&ask(cluster, Question::default())?).unwrap_or_default();
+    if !is_too_short(&ask(cluster, Question { disks, watchdog: None })?, &timeouts_of(conf)?) {
+        return Ok(None);
+    }
+    plan(cluster, &Request::default(), conf).map(|(_, change)| Some(change))
 }
 
 /// Stops using sbd.

@@ -21,7 +21,7 @@ use witness::wire::{Fault, Kind, Message, Tls};
 
 use super::is_ours;
 use crate::plan::Plan;
-use crate::{jobs, machine};
+use crate::{jobs, machine, sbd};
 use pairing::code::JoinCode;
 use pairing::tls::{self, Identity};
 use witness_daemons::credentials::Credentials;
@@ -138,7 +138,7 @@ fn edited(
 
 /// `credentials` contacts the witness, and returns the contents of their file.
 fn job(
-    cluster: &Cluster,
+    cluster: &mut Cluster,
     request: &Request,
     change: Change,
     credentials: impl FnOnce(&Device) -> io::Result<Vec<u8>>,
@@ -151,6 +151,7 @@ fn job(
         )));
     }
     cluster.require(&cluster.nodes)?;
+    let sbd = if change == Change::Add { sbd::for_witness(cluster, &new)? } else { None };
     let secret = credentials(&device).map_err(|error| {
         Error::Refused(format!(
             "cannot use the witness at {host}, TCP port {port}: {error}. Nothing was changed; \
@@ -158,7 +159,14 @@ fn job(
         ))
     })?;
     let vote = Condition::Vote { host, port, limit: TIMEOUT + device.test_timeout };
-    Ok(recipes::witness(cluster.start(), new, Secret(secret), vote))
+    if let Some((_, Some(settings))) = sbd.as_ref().and_then(|it| it.restarts.first()) {
+        eprintln!(
+            "with a witness, sbd needs a watchdog timeout of {} s, so the cluster restarts on one \
+             node at a time",
+            settings.timeout_s
+        );
+    }
+    Ok(recipes::witness(cluster.start(), new, Secret(secret), vote, sbd.as_ref()))
 }
 
 /// Enrols the cluster, and runs the job that installs the witness.

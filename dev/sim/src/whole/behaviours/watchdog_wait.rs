@@ -61,10 +61,15 @@ pub(super) struct WatchdogWait {
     nodes: BTreeMap<usize, History>,
 }
 
-/// Twice the watchdog timeout, which must cover the detection, the wait for the witness, and 2 s.
+/// Twice the watchdog timeout, which must cover the detection and 3 s. With a witness, it must cover
+/// the detection, the wait for the witness, and 2 s.
 fn least_wait(cluster: &Cluster, by: usize, target: usize) -> Duration {
     let token = cluster.engine(by).and_then(|it| it.map().get_u32("totem.token")).unwrap_or(0);
-    let least_s = (token * 11 / 5 + (token * 4).max(6000)).div_ceil(1000) + 2;
+    let witness = cluster.engine(by).and_then(|it| it.map().get("quorum.device.model"));
+    let least_s = match witness {
+        Some(_) => (token * 11 / 5 + (token * 4).max(6000)).div_ceil(1000) + 2,
+        None => (token * 11 / 5).div_ceil(1000) + 3,
+    };
     seconds(cluster.setups[target].watchdog_s.unwrap_or(0).max(least_s) * 2)
 }
 

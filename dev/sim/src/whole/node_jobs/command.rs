@@ -5,7 +5,7 @@ use corosync_conf::timeouts::Timeouts;
 use member::job::recipes::{self, Leaving, LinkEdit, SbdOrder, Start};
 use member::job::{Condition, Job, Secret};
 use member::nodes::{self, Node};
-use member::sbd::{Change, Disks, Plan, Report, Request};
+use member::sbd::{Change, Disks, Plan, Report, Request, is_too_short};
 use rand::rngs::StdRng;
 use witness::conf::{self, is_configured, with_witness, without_witness};
 use xml::Element;
@@ -76,10 +76,15 @@ pub(super) fn with_link(text: &[u8], link: u8, subnet: u8) -> Vec<u8> {
     })
 }
 
-fn installation(start: Start, (conf, device): (Vec<u8>, conf::Device), number: u8) -> Job {
+fn installation(
+    start: Start,
+    (conf, device): (Vec<u8>, conf::Device),
+    number: u8,
+    sbd: Option<&Change>,
+) -> Job {
     let limit = seconds(10) + device.test_timeout;
     let vote = Condition::Vote { host: device.host, port: device.port, limit };
-    recipes::witness(start, conf, Secret(vec![number]), vote)
+    recipes::witness(start, conf, Secret(vec![number]), vote, sbd)
 }
 
 impl Command {
@@ -153,12 +158,16 @@ impl Command {
                     conf::Request { host: "witness".into(), algorithm, ..Default::default() };
                 let (conf, device) =
                     with_witness(old, &request, Layout::of(old).timeouts.token).ok()?;
-                installation(start, (conf, device), number)
+                let sbd = match is_too_short(&it.reports, &Layout::of(&conf).timeouts) {
+                    true => Some(it.sbd(&Request::default(), &conf)?),
+                    false => None,
+                };
+                installation(start, (conf, device), number, sbd.as_ref())
             }
             #[cfg(test)]
             Command::ReplaceWitness => {
                 let request = conf::Request { host: "other".into(), ..Default::default() };
-                installation(start, conf::with_other_witness(old, &request).ok()?, number)
+                installation(start, conf::with_other_witness(old, &request).ok()?, number, None)
             }
             #[cfg(test)]
             Command::Rename => recipes::change(
@@ -227,8 +236,9 @@ impl Situation<'_> {
             conf.set("totem.token", &ms.to_string())?;
             conf.set("totem.token_coefficient", "0")
         });
-        let request = Request { disks: Disks::Keep, ..Request::default() };
-        let order = match (cluster.mix.has_sbd(), new.watchdog_s > old.watchdog_s) {
+        let request = Request { disks: Disks::Keep, has_new_token: true, ..Request::default() };
+        let grows = Layout::of(&conf).timeouts.watchdog_s > old.watchdog_s;
+        let order = match (cluster.mix.has_sbd(), grows) {
             (false, _) => SbdOrder::Unused,
             (true, true) => SbdOrder::Before(self.sbd(&request, &conf)?),
             (true, false) => SbdOrder::After(self.sbd(&request, &conf)?),
