@@ -40,7 +40,7 @@ END
 }
 
 # The root disk of a new installation, for a machine that is off.
-new_disk() { qemu-img create -q -f qcow2 -F raw -b "$VMS_IMAGE/disk" "$vms/$1/root"; }
+new_disk() { qemu-img create -q -f qcow2 -F raw -b "$VMS_IMAGE/${VMS_DISK:-disk}" "$vms/$1/root"; }
 
 vms_begin() {
     local n
