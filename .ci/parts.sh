@@ -297,6 +297,6 @@ time_limits() {
 # Writes into copies of the pages, because a part must not change the commit under test.
 benchmarks() {
     local pages=$logs/figures
-    needs_namespaces && install_all crmsh keepalived && mkdir -p "$pages" && cp README.md docs/performance.md "$pages" &&
+    needs_namespaces && install_all crmsh keepalived nginx-light && mkdir -p "$pages" && cp README.md docs/performance.md "$pages" &&
         as_root "$quorate" bench table "$pages"/{README,performance}.md
 }

@@ -4,7 +4,7 @@
 use std::io::{self, Read, Write};
 use std::net::{Ipv4Addr, SocketAddr, TcpStream};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
@@ -24,10 +24,14 @@ pub struct Sample {
 
 /// Requests `/` and returns the body of a successful response.
 pub fn get(address: Ipv4Addr, port: u16) -> io::Result<String> {
+    get_within(address, port, TIMEOUT)
+}
+
+fn get_within(address: Ipv4Addr, port: u16, timeout: Duration) -> io::Result<String> {
     let target = SocketAddr::from((address, port));
-    let mut stream = TcpStream::connect_timeout(&target, TIMEOUT)?;
-    stream.set_read_timeout(Some(TIMEOUT))?;
-    stream.set_write_timeout(Some(TIMEOUT))?;
+    let mut stream = TcpStream::connect_timeout(&target, timeout)?;
+    stream.set_read_timeout(Some(timeout))?;
+    stream.set_write_timeout(Some(timeout))?;
     write!(stream, "GET / HTTP/1.0\r\nHost: {address}\r\nConnection: close\r\n\r\n")?;
     let mut answer = String::new();
     stream.take(64 * 1024).read_to_string(&mut answer)?;
@@ -51,25 +55,40 @@ pub struct Client {
 
 impl Client {
     pub fn start(address: Ipv4Addr, port: u16) -> Client {
+        Client::with_pace(address, port, INTERVAL, TIMEOUT)
+    }
+
+    /// With another time between two requests, and another limit for each.
+    pub fn with_pace(
+        address: Ipv4Addr,
+        port: u16,
+        interval: Duration,
+        timeout: Duration,
+    ) -> Client {
         let samples = Arc::new(Mutex::new(Vec::new()));
         let stop = Arc::new(AtomicBool::new(false));
         let (thread_samples, flag) = (Arc::clone(&samples), Arc::clone(&stop));
         let thread = std::thread::spawn(move || {
             while !flag.load(Ordering::Relaxed) {
                 let begun = Instant::now();
-                let page = get(address, port).ok();
+                let page = get_within(address, port, timeout).ok();
                 let sample = Sample { at: Instant::now(), page };
                 if let Ok(mut samples) = thread_samples.lock() {
                     samples.push(sample);
                 }
-                std::thread::sleep(INTERVAL.saturating_sub(begun.elapsed()));
+                std::thread::sleep(interval.saturating_sub(begun.elapsed()));
             }
         });
         Client { samples, stop, thread: Some(thread) }
     }
 
     pub fn samples(&self) -> Vec<Sample> {
-        self.samples.lock().map(|samples| samples.clone()).unwrap_or_default()
+        self.with_samples(<[Sample]>::to_vec)
+    }
+
+    /// Reads the samples without copying them. The next request waits meanwhile.
+    pub fn with_samples<T>(&self, read: impl FnOnce(&[Sample]) -> T) -> T {
+        read(&self.samples.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
     /// The first successful request after the given time.

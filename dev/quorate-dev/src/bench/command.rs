@@ -28,7 +28,7 @@ Usage: quorate bench [cluster] [RESOURCESxNODES...] [ROUNDS]
                                            pause-long, link0-loss20, link0-mtu, mtu-after, disk-hang.
                                            STACKS: ours, debian, sick-debian, sick-ours
        quorate bench recovery [FAULT...] [STACK...]
-                                           seconds from a fault to the next start of a service.
+                                           how long a client of nginx gets no answer.
                                            FAULT: process, busy, busy-power, engine, power, pause,
                                            move. STACK: ours, debian, keepalived
        quorate bench services [ETCD] [ROUNDS]

@@ -5,23 +5,21 @@ use std::io;
 use lab::{Lab, address, fence, name};
 
 use super::Fault;
-use super::hosts::{Hosts, PID_FILE, RECORD};
-use crate::bench::first_missing;
+use super::hosts::{Hosts, NGINX_CONF, PID_FILE};
 use crate::gray::must;
 
-pub(super) const SETTINGS: &str = "Quorate and Debian: token 10 s, a monitor every 20 s (every \
-    second where the service fails during another start), a fence device that answers at once. The \
-    fault comes 3 s after the start, on a host that is not the DC.";
+pub(super) const SETTINGS: &str = "Quorate and Debian: token 10 s, ocf:heartbeat:IPaddr2, a monitor \
+    every 20 s (every second where nginx is killed during another start), a fence device that \
+    answers at once. The fault hits a host that is not the DC.";
 
 pub(super) const KILL: &str = "kill -KILL $(cat /run/corosync.pid)";
 pub(super) const MOVE: &str = "crm_resource --move --resource shop";
-pub(super) const BREAK: &str = "rm /run/timed-shop";
 
-const TIMED: (&str, &str) =
-    ("/usr/lib/ocf/resource.d/lab/Timed", include_str!("../../../agents/Timed"));
-/// An unmodified agent runs the process that is killed.
-const ANYTHING: &str = "/usr/lib/ocf/resource.d/heartbeat/anything";
-const SHOP: &str = "/usr/bin/shop";
+pub(super) const ADDRESS_AGENT: &str = "/usr/lib/ocf/resource.d/heartbeat/IPaddr2";
+const AGENTS: [(&str, &str); 2] = [
+    ("/usr/lib/ocf/resource.d/lab/Nginx", include_str!("../../../agents/Nginx")),
+    ("/usr/lib/ocf/resource.d/lab/Timed", include_str!("../../../agents/Timed")),
+];
 
 /// `dc-deadtime` only shortens the boot. Load throttling is off, because the hosts share a machine.
 const FIRST_CIB: &str = "<cib validate-with='pacemaker-3.0' admin_epoch='0' epoch='1' \
@@ -43,12 +41,8 @@ fn conf(hosts: Hosts) -> String {
     )
 }
 
-pub(super) fn boot(lab: &mut Lab, hosts: Hosts, fault: Fault) -> io::Result<()> {
-    if let Some(path) = first_missing(&[ANYTHING]).filter(|_| fault == Fault::Process) {
-        return Err(io::Error::other(format!("{path} is missing. Install resource-agents")));
-    }
-    let shop = format!("#!/bin/sh\n{RECORD}\nexec sleep 1000\n");
-    hosts.boot(lab, &conf(hosts), &[TIMED, (SHOP, &shop)])?;
+pub(super) fn boot(lab: &mut Lab, hosts: Hosts) -> io::Result<()> {
+    hosts.boot(lab, &conf(hosts), &AGENTS)?;
     let files = format!(
         "umask 077 && seq 100 >/etc/corosync/authkey && cd /var/lib/pacemaker && mkdir -p cib && \
          echo \"{FIRST_CIB}\" >cib/cib.xml && chown -R hacluster:haclient cib"
@@ -62,69 +56,61 @@ pub(super) fn settle(lab: &Lab, hosts: Hosts) -> io::Result<()> {
     let names = Vec::from_iter(hosts.all().map(name)).join(" ");
     hosts.wait_for(lab, &format!("crm_mon -1 | grep -qF 'Online: [ {names} ]'"))?;
     let agent = format!("class='stonith' type='{}'", fence::AGENT);
-    add(lab, hosts, "power", &agent, &[("pcmk_host_list", &names)], "", hosts.first)?;
-    must(lab, hosts.first, "crm_attribute --name stonith-enabled --update true")?;
+    let device = primitive("power", &agent, &[("pcmk_host_list", &names)], "");
+    add(lab, hosts, ("power", &device), hosts.first())?;
+    must(lab, hosts.first(), "crm_attribute --name stonith-enabled --update true")?;
     wait_for_idle(lab, hosts)
 }
 
-/// Starts the service on a host that is neither the DC nor the first. That one begins the unrelated
-/// start, if the fault has one.
+/// Starts the service on a host that is neither the DC nor the first.
 pub(super) fn start(lab: &Lab, hosts: Hosts, fault: Fault) -> io::Result<()> {
     let last = hosts.all().end - 1;
-    let is_last_dc = must(lab, hosts.first, "crmadmin -D")?.contains(&name(last));
-    let home = if is_last_dc { last - 1 } else { last };
-    let timed = "class='ocf' provider='lab' type='Timed'";
-    let seconds = if fault == Fault::Busy { 1 } else { 20 };
-    let monitor = format!("<op id='shop-monitor' name='monitor' interval='{seconds}s'/>");
-    if fault == Fault::Process {
-        let agent = "class='ocf' provider='heartbeat' type='anything'";
-        add(
-            lab,
-            hosts,
-            "shop",
-            agent,
-            &[("binfile", SHOP), ("pidfile", PID_FILE)],
-            &monitor,
-            home,
-        )?;
-    } else {
-        add(lab, hosts, "shop", timed, &[("command", RECORD)], &monitor, home)?;
-    }
-    hosts.wait_for_start(lab)?;
-    if fault.is_busy() {
-        wait_for_idle(lab, hosts)?;
-        let start = "<op id='slow-start' name='start' interval='0' timeout='120s'/>";
-        add(lab, hosts, "slow", timed, &[("delay", "60")], start, hosts.first)?;
-        hosts.wait_for(lab, "test -e /run/timed-slow")?;
-    }
-    Ok(())
+    let is_last_dc = must(lab, hosts.first(), "crmadmin -D")?.contains(&name(last));
+    let seconds = fault.monitor_interval().as_secs();
+    let monitor = |id| format!("<op id='{id}-monitor' name='monitor' interval='{seconds}s'/>");
+    let ip = [("ip", &*hosts.address().to_string()), ("cidr_netmask", "24")];
+    let files = [("configfile", NGINX_CONF), ("pidfile", PID_FILE)];
+    let group = format!(
+        "<group id='shop'>{}{}</group>",
+        primitive("ip", "class='ocf' provider='heartbeat' type='IPaddr2'", &ip, &monitor("ip")),
+        primitive("nginx", "class='ocf' provider='lab' type='Nginx'", &files, &monitor("nginx"))
+    );
+    add(lab, hosts, ("shop", &group), if is_last_dc { last - 1 } else { last })
+}
+
+/// Begins the unrelated start on the first host.
+pub(super) fn begin_slow_start(lab: &Lab, hosts: Hosts) -> io::Result<()> {
+    wait_for_idle(lab, hosts)?;
+    let start = "<op id='slow-start' name='start' interval='0' timeout='120s'/>";
+    let slow =
+        primitive("slow", "class='ocf' provider='lab' type='Timed'", &[("delay", "60")], start);
+    add(lab, hosts, ("slow", &slow), hosts.first())?;
+    hosts.wait_for(lab, "test -e /run/timed-slow")
 }
 
 fn wait_for_idle(lab: &Lab, hosts: Hosts) -> io::Result<()> {
-    must(lab, hosts.first, "crm_resource --wait --timeout 120s").map(drop)
+    must(lab, hosts.first(), "crm_resource --wait --timeout 120s").map(drop)
 }
 
-/// Adds a resource that prefers the host `home`.
-fn add(
-    lab: &Lab,
-    hosts: Hosts,
-    id: &str,
-    agent: &str,
-    parameters: &[(&str, &str)],
-    operations: &str,
-    home: usize,
-) -> io::Result<()> {
+fn primitive(id: &str, agent: &str, parameters: &[(&str, &str)], operations: &str) -> String {
     let pair = |(key, value): &(&str, &str)| {
         format!("<nvpair id='{id}-{key}' name='{key}' value='{value}'/>")
     };
+    format!(
+        "<primitive id='{id}' {agent}><instance_attributes id='{id}-parameters'>{}\
+         </instance_attributes><operations>{operations}</operations></primitive>",
+        parameters.iter().map(pair).collect::<String>()
+    )
+}
+
+/// Adds a resource that prefers the host `home`.
+fn add(lab: &Lab, hosts: Hosts, (id, resource): (&str, &str), home: usize) -> io::Result<()> {
     let line = format!(
         "cibadmin --modify --allow-create --scope configuration --xml-text \"<configuration>\
-         <resources><primitive id='{id}' {agent}><instance_attributes id='{id}-parameters'>{}\
-         </instance_attributes><operations>{operations}</operations></primitive></resources>\
-         <constraints><rsc_location id='{id}-home' rsc='{id}' node='{}' score='100'/></constraints>\
+         <resources>{resource}</resources><constraints>\
+         <rsc_location id='{id}-home' rsc='{id}' node='{}' score='100'/></constraints>\
          </configuration>\"",
-        parameters.iter().map(pair).collect::<String>(),
         name(home)
     );
-    must(lab, hosts.first, &line).map(drop)
+    must(lab, hosts.first(), &line).map(drop)
 }
