@@ -2,7 +2,7 @@
 //!
 //! After a crash, the last sign shows until when the node ran. The other nodes know that from their
 //! last token, unless the node ran on without them, or all nodes went down. So an idle node writes
-//! rarely, and one that knows of a lost node or a fencing writes often.
+//! rarely, and one that knows of a lost node or a fencing, or whose engine hangs, writes often.
 
 use std::time::Duration;
 
@@ -17,6 +17,9 @@ const SHORT_INTERVAL: Duration = Duration::from_secs(1);
 /// The short interval lasts this long after the latest trouble. A watchdog has reset a node that was
 /// cut off by then, and a fence device has acted.
 const TROUBLE: Duration = Duration::from_secs(120);
+
+/// An engine that hangs records no lost token. It is asked every second.
+const ENGINE_SILENCE: Duration = Duration::from_secs(2);
 
 /// What an event means for the signs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -48,6 +51,8 @@ pub struct Signs {
     written: Option<Time>,
     due: Time,
     trouble_until: Time,
+    /// When the engine's next answer is overdue.
+    engine_due: Option<Time>,
 }
 
 impl Signs {
@@ -63,8 +68,16 @@ impl Signs {
         self.due = self.due.min(self.written.map_or(now, |at| at + SHORT_INTERVAL));
     }
 
+    pub fn handle_engine_answer(&mut self, now: Time) {
+        self.engine_due = Some(now + ENGINE_SILENCE);
+    }
+
     /// If a sign is due, returns the longest time until the next one.
     pub fn handle_timeout(&mut self, now: Time) -> Option<Duration> {
+        if self.engine_due.is_some_and(|due| due <= now) {
+            self.engine_due = Some(now + ENGINE_SILENCE);
+            self.handle_input(now, Urgency::Trouble);
+        }
         (self.due <= now).then(|| {
             let interval = if now < self.trouble_until { SHORT_INTERVAL } else { IDLE_INTERVAL };
             (self.written, self.due) = (Some(now), now + interval);
@@ -73,7 +86,7 @@ impl Signs {
     }
 
     pub fn next_deadline(&self) -> Time {
-        self.due
+        self.engine_due.map_or(self.due, |it| it.min(self.due))
     }
 }
 
@@ -103,6 +116,19 @@ mod tests {
         let online = || EventData::Node { state: NodeState::Online };
         let all = signs(&[(50, online()), (51, online()), (52, online())]);
         assert_eq!(all[..4], [(0, 60), (50, 60), (60, 60), (660, 60)]);
+    }
+
+    #[test]
+    fn a_node_whose_engine_hangs_writes_each_second() {
+        let (mut core, mut written) = (Signs::default(), Vec::new());
+        for second in 0..14 {
+            let now = Time::from_millis(second * 1000);
+            if second < 10 {
+                core.handle_engine_answer(now);
+            }
+            written.extend(core.handle_timeout(now).map(|it| (second, it.as_secs())));
+        }
+        assert_eq!(written, [(0, 60), (11, 1), (12, 1), (13, 1)]);
     }
 
     #[test]

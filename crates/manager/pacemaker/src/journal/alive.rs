@@ -5,14 +5,43 @@ use std::fs::{self, File};
 use std::io;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
-use std::sync::mpsc::{Receiver, RecvTimeoutError};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender};
+use std::time::Duration;
 
+use corosync_client::CsError;
+use corosync_client::cpg::Cpg;
 use events::signs::{Signs, Urgency};
 use events::{At, Draft, EventData};
 use qb::mainloop::now;
 
 /// `WDIOF_CARDRESET` of the kernel's watchdog interface: the watchdog caused the last boot.
 const CARD_RESET: u32 = 0x20;
+
+/// How often the engine is asked whether it runs.
+const ENGINE_INTERVAL: Duration = Duration::from_secs(1);
+
+pub(super) enum Input {
+    Stored(Urgency),
+    EngineAnswered,
+}
+
+/// Runs until `signs` is closed. It has a connection of its own, because a hanging engine blocks it.
+pub(super) fn ask_engine(signs: &Sender<Input>) {
+    let mut engine = None;
+    loop {
+        engine = engine.or_else(|| Cpg::connect().ok());
+        // The engine is busy while a ring forms.
+        let answer = engine.as_mut().map(Cpg::local_get);
+        if matches!(answer, Some(Ok(_) | Err(CsError::TRY_AGAIN))) {
+            if signs.send(Input::EngineAnswered).is_err() {
+                return;
+            }
+        } else {
+            engine = None;
+        }
+        std::thread::sleep(ENGINE_INTERVAL);
+    }
+}
 
 fn path() -> PathBuf {
     base::paths::EVENTS.path().join("alive")
@@ -40,7 +69,7 @@ fn was_reset_by_watchdog(devices: &Path) -> Option<bool> {
 }
 
 /// Writes the file whenever [`Signs`] says so, until `events` is closed or a write fails.
-pub(super) fn keep(node: &str, events: &Receiver<Urgency>) -> io::Result<()> {
+pub(super) fn keep(node: &str, events: &Receiver<Input>) -> io::Result<()> {
     // This creates the folder with the right owner.
     drop(events::Journal::local().writer()?);
     // A full disk must not end the signs of life, which need no space.
@@ -54,7 +83,14 @@ pub(super) fn keep(node: &str, events: &Receiver<Urgency>) -> io::Result<()> {
             file.sync_data()?;
         }
         match events.recv_timeout(signs.next_deadline().since(now())) {
-            Ok(first) => signs.handle_input(now(), events.try_iter().fold(first, Urgency::max)),
+            Ok(first) => {
+                for input in std::iter::once(first).chain(events.try_iter()) {
+                    match input {
+                        Input::Stored(urgency) => signs.handle_input(now(), urgency),
+                        Input::EngineAnswered => signs.handle_engine_answer(now()),
+                    }
+                }
+            }
             Err(RecvTimeoutError::Timeout) => {}
             Err(RecvTimeoutError::Disconnected) => return Ok(()),
         }

@@ -101,6 +101,9 @@ impl RecorderThread {
         let (name, inputs) = (name.to_owned(), Arc::clone(&shared));
         let (queue, node) = (Arc::clone(&shared), name.clone());
         let (signs, stored) = channel();
+        let answers = signs.clone();
+        let engine = std::thread::Builder::new().name("events-engine".into());
+        engine.spawn(move || alive::ask_engine(&answers))?;
         std::thread::Builder::new().name("events-alive".into()).spawn(move || {
             queue.send(has_booted.then(alive::unclean_start).flatten().map(Input::Draft));
             if let Err(error) = alive::keep(&node, &stored) {
@@ -170,7 +173,7 @@ struct Shell {
     names: BTreeMap<NodeId, String>,
     unsent: VecDeque<Vec<u8>>,
     disk: SyncSender<String>,
-    signs: Sender<Urgency>,
+    signs: Sender<alive::Input>,
 }
 
 impl Shell {
@@ -251,7 +254,7 @@ impl Shell {
         while let Some(output) = self.core.poll_output() {
             match output {
                 Output::Store(record) => {
-                    let _ = self.signs.send(Urgency::of(&record));
+                    let _ = self.signs.send(alive::Input::Stored(Urgency::of(&record)));
                     let _ = self.disk.try_send(record);
                 }
                 Output::Send(message) => {
