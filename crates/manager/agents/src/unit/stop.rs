@@ -5,6 +5,7 @@ use std::time::Instant;
 use dbus::{CallError, Value};
 
 use super::drop_ins::has_mark;
+use super::log::real_name;
 use super::service::{Incomplete, Service, elements};
 use super::{
     CHECK_INTERVAL, Exit, Progress, STOP_COMMAND_FAILED, Systemd, done, evidence, still_runs,
@@ -34,7 +35,9 @@ impl Systemd<'_> {
         path: &str,
         progress: &mut Progress<'_>,
     ) -> Result<Exit, CallError> {
-        let unit = Unit { name: name.to_owned(), path: path.to_owned() };
+        // systemd may not know an alias after a reload, and the unit would then count as stopped.
+        let name = real_name(name, &self.properties(path)?).to_owned();
+        let unit = Unit { name, path: path.to_owned() };
         let triggered = self.related(&unit, &["Triggers"])?;
         let mut end = self.stop_with_parts(unit, progress)?;
         for service in triggered.into_iter().filter(Unit::is_service) {
