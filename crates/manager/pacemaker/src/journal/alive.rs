@@ -5,7 +5,7 @@ use std::fs::{self, File};
 use std::io;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
-use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender};
 use std::time::Duration;
 
 use corosync_client::CsError;
@@ -26,7 +26,7 @@ pub(super) enum Input {
 }
 
 /// Runs until `signs` is closed. It has a connection of its own, because a hanging engine blocks it.
-pub(super) fn ask_engine(signs: &Sender<Input>) {
+pub(super) fn ask_engine(signs: &SyncSender<Input>) {
     let mut engine = None;
     loop {
         engine = engine.or_else(|| Cpg::connect().ok());

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
 use std::os::fd::OwnedFd;
-use std::sync::mpsc::{Receiver, Sender, SyncSender, channel, sync_channel};
+use std::sync::mpsc::{Receiver, SyncSender, channel, sync_channel};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -21,7 +21,7 @@ use super::{alive, disk};
 use crate::cluster::wire::NodeList;
 
 const GROUP: &[u8] = b"quorate-events";
-/// The limit on each queue: to the recorder, to the disk and to corosync. The excess is dropped.
+/// The limit on each queue: to the recorder, the disk, the signs of life and corosync. The excess is dropped.
 const QUEUE_MAX: usize = 8192;
 /// How many of the newest records are read at startup, to recover event ids and open problems.
 const TAIL: usize = 512;
@@ -100,7 +100,7 @@ impl RecorderThread {
         })?;
         let (name, inputs) = (name.to_owned(), Arc::clone(&shared));
         let (queue, node) = (Arc::clone(&shared), name.clone());
-        let (signs, stored) = channel();
+        let (signs, stored) = sync_channel(QUEUE_MAX);
         let answers = signs.clone();
         let engine = std::thread::Builder::new().name("events-engine".into());
         engine.spawn(move || alive::ask_engine(&answers))?;
@@ -173,7 +173,7 @@ struct Shell {
     names: BTreeMap<NodeId, String>,
     unsent: VecDeque<Vec<u8>>,
     disk: SyncSender<String>,
-    signs: Sender<alive::Input>,
+    signs: SyncSender<alive::Input>,
 }
 
 impl Shell {
@@ -254,7 +254,7 @@ impl Shell {
         while let Some(output) = self.core.poll_output() {
             match output {
                 Output::Store(record) => {
-                    let _ = self.signs.send(alive::Input::Stored(Urgency::of(&record)));
+                    let _ = self.signs.try_send(alive::Input::Stored(Urgency::of(&record)));
                     let _ = self.disk.try_send(record);
                 }
                 Output::Send(message) => {
