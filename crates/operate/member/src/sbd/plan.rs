@@ -163,8 +163,8 @@ pub fn check_growth(report: &Report, old: &Timeouts, new: &Timeouts) -> Result<(
     }
     new.allows_watchdog(timeout_s).then_some(()).ok_or_else(|| {
         format!(
-            "sbd's watchdog timeout of {timeout_s} s would be too short after this change. Run \
-             `crm sbd configure watchdog-timeout={}` first",
+            "after this change, a new membership can take too long for sbd's watchdog timeout of \
+             {timeout_s} s. Run `crm sbd configure watchdog-timeout={}` first",
             new.watchdog_s
         )
     })

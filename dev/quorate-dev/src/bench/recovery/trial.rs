@@ -33,7 +33,7 @@ pub(super) struct Downtime {
     pub has_moved: bool,
 }
 
-/// An error says why there is no figure.
+/// The downtime, or the reason why the trial has failed.
 pub(super) type Outcome = Result<Downtime, String>;
 
 pub(super) struct Trial {
