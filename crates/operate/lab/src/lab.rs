@@ -324,13 +324,23 @@ impl Lab {
     /// Simulates a power cut: disconnects the host first, so that no packet escapes, then kills all
     /// its processes.
     pub fn power_off(&mut self, n: usize) -> io::Result<()> {
-        let Some(pid) = self.hosts[n - 1].init.take() else { return Ok(()) };
+        self.power_off_together(&[n])
+    }
+
+    /// Cuts the power of these hosts at one moment, so that none notices the loss of another. The
+    /// kernel may need seconds to remove a host.
+    pub fn power_off_together(&mut self, hosts: &[usize]) -> io::Result<()> {
+        let running = hosts.iter().filter_map(|n| Some((*n, self.hosts[n - 1].init.take()?)));
+        let running = Vec::from_iter(running);
         if self.is_plain() {
-            plain::power_off(&self.host(n).plan);
-            sandbox::reap(false);
+            for (n, _) in running {
+                plain::power_off(&self.host(n).plan);
+                sandbox::reap(false);
+            }
             return Ok(());
         }
-        let cables = [format!("p{n}"), format!("q{n}")];
+        let cables =
+            Vec::from_iter(running.iter().flat_map(|(n, _)| [format!("p{n}"), format!("q{n}")]));
         // Neither side may notice the power cut: the others get no last packets, and the host
         // keeps its carrier, on whose loss it could still act.
         for cable in &cables {
@@ -338,11 +348,13 @@ impl Lab {
                 self.switch()?.set_master(port, 0)?;
             }
         }
-        let process = sandbox::pidfd(pid)?;
-        rustix::process::pidfd_send_signal(&process, rustix::process::Signal::KILL)?;
+        for (_, pid) in &running {
+            let process = sandbox::pidfd(*pid)?;
+            rustix::process::pidfd_send_signal(&process, rustix::process::Signal::KILL)?;
+        }
         wait_until(DEADLINE, || {
             sandbox::reap(false);
-            !Path::new(&format!("/proc/{pid}")).exists()
+            running.iter().all(|(_, pid)| !Path::new(&format!("/proc/{pid}")).exists())
         });
         // Remove the links explicitly: the kernel keeps the namespace for minutes if a connection
         // has unacknowledged data.

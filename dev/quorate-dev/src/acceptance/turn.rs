@@ -98,7 +98,7 @@ fn storage(runner: &mut Runner) -> io::Result<()> {
         let line = "grep -q Drained /var/lib/pacemaker/cib/cib.xml";
         runner.step("  the disk has", n, line).eventually().check();
     }
-    (1..=3).try_for_each(|n| runner.lab.power_off(n))?;
+    runner.lab.power_off_together(&[1, 2, 3])?;
     for n in 1..=3 {
         runner.power_on(n)?;
         runner.lab.start_cluster(n)?;
@@ -135,7 +135,7 @@ fn outdated_node(runner: &mut Runner) -> io::Result<()> {
         .check();
     let line = "grep -q Drained /var/lib/pacemaker/cib/cib.xml";
     runner.step("  the disk has it", 2, line).eventually().check();
-    (2..=3).try_for_each(|n| runner.lab.power_off(n))?;
+    runner.lab.power_off_together(&[2, 3])?;
     (1..=2).try_for_each(|n| runner.power_on(n))?;
     runner.lab.start_cluster(1)?;
     runner.lab.start_engine(2)?;

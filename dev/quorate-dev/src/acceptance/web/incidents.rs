@@ -179,7 +179,7 @@ impl Test<'_> {
 
     fn reset_of_all(&mut self) -> io::Result<()> {
         output(self.runner, 1, "rm /run/lab/broken; crm_resource --wait")?;
-        (1..=3).try_for_each(|n| self.runner.lab.power_off(n))?;
+        self.runner.lab.power_off_together(&[1, 2, 3])?;
         self.runner.start_all()?;
         self.web.start_server(self.runner, 1)?;
         self.compare("a reset of all nodes", "went down without a shutdown")
