@@ -256,7 +256,10 @@ impl Scheduler {
                 clear = true;
             }
         }
-        if !expired && is_last_failure && matches!(entry.task, Task::Start | Task::Monitor) {
+        // An agent rejects a parameter on the target of a migration as it would in a start.
+        let checks_parameters = matches!(entry.task, Task::Start | Task::Monitor)
+            || entry.task == Task::MigrateFrom && self.cluster.feature_set.is_some();
+        if !expired && is_last_failure && checks_parameters {
             if self.cluster.is_uname_connection(rsc) {
                 let (node, op) = (entry.node, entry.xml.clone());
                 self.deferred.check_params(ParamCheck { rsc, node, op, is_failure: true });

@@ -3,8 +3,8 @@
 
 use std::sync::Arc;
 
-use scheduler::Input;
 use scheduler::ids::NodeIx;
+use scheduler::{Input, PlanOptions};
 
 /// The task, its exit status, and when it ran.
 type Operation = (&'static str, u32, u32);
@@ -37,17 +37,19 @@ fn node(id: u32, history: &[Operation], clock: u32) -> String {
     )
 }
 
-fn describe(source: &[Operation], target: &[Operation], source_clock: u32) -> String {
-    let document = format!(
+fn document(source: &str, target: &str) -> Arc<xml::Element> {
+    let text = format!(
         "<cib crm_feature_set='3.16.1' have-quorum='1'><configuration><nodes><node id='1' uname='n1'/>\
          <node id='2' uname='n2'/></nodes><resources><primitive id='vm' class='ocf' \
          provider='pacemaker' type='Dummy'><meta_attributes id='m'><nvpair id='m1' \
          name='allow-migrate' value='true'/></meta_attributes></primitive></resources>\
-         </configuration><status>{}{}</status></cib>",
-        node(1, source, source_clock),
-        node(2, target, 1000)
+         </configuration><status>{source}{target}</status></cib>"
     );
-    let cib = Arc::new(xml::parse(&document).unwrap());
+    Arc::new(xml::parse(&text).unwrap())
+}
+
+fn describe(source: &[Operation], target: &[Operation], source_clock: u32) -> String {
+    let cib = document(&node(1, source, source_clock), &node(2, target, 1000));
     let state = scheduler::status(&cib, Input { now: 2000, ..Input::default() }.in_cluster(&cib));
     let vm = state.find_resource("vm").unwrap();
     let name = |node: &NodeIx| state.nodes[*node].name.to_string();
@@ -91,6 +93,17 @@ fn a_failed_migration_is_recovered_once_although_the_clock_of_its_source_is_ahea
     assert!(!runs_on_target(&[START, stayed, stop], &[PROBE, stop]));
     assert!(runs_on_target(&[START, stayed, stop], &[PROBE]));
     assert!(runs_on_target(&[START, stayed], &[PROBE, stop]));
+}
+
+#[test]
+fn a_corrected_parameter_clears_the_failure_of_a_migration() {
+    let digest = "op-digest='9bf22f29ff213ad9c6936e77a0ae279a'";
+    let target = node(2, &[PROBE, ("migrate_from", 6, 3), ("stop", 0, 4)], 1000)
+        .replace("id='vm_migrate_from_0'", &format!("id='vm_last_failure_0' {digest}"));
+    let cib = document(&node(1, &[START, LEFT, ("stop", 0, 4)], 1000), &target);
+    let input = Input { now: 2000, ..Input::default() }.in_cluster(&cib);
+    let plan = scheduler::schedule(&cib, PlanOptions { input, ..PlanOptions::default() });
+    assert!(plan.graph_element().to_text().contains("vm_clear_failcount_0"));
 }
 
 #[test]
