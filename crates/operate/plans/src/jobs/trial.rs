@@ -98,6 +98,9 @@ pub struct Trial {
     /// Whether it has replaced another trial.
     #[serde(default)]
     is_correction: bool,
+    /// Whether its time was up once, before a service had started.
+    #[serde(default)]
+    is_extended: bool,
     /// The new resources. Release 0.4.0 stops them before its revert.
     #[serde(default)]
     added: Vec<String>,
@@ -215,6 +218,12 @@ impl Trial {
             && let Some(step) = revert()
         {
             return step;
+        }
+        // While no DC could decide, the failures may have expired. Only the next start shows
+        // whether the change works.
+        if is_checking && is_late && judge.is_starting() && !self.is_extended {
+            let next = Trial { is_extended: true, ..self.clone() };
+            return next.advanced(snapshot, snapshot.cib.clone(), Vec::new());
         }
         let rest = match is_checking {
             _ if judge.is_starting() => settle.max(PROMOTION_WAIT),

@@ -127,6 +127,7 @@ impl Trial {
             to_clear,
             cleanups: 0,
             is_correction: first.is_some(),
+            is_extended: false,
             added: stops::missing_from(&old, &new),
             stopping: false,
         })

@@ -103,8 +103,10 @@ impl<'a> Judge<'a> {
     /// Whether a service stays down after its failure, while the DC is busy with services that the
     /// change does not affect.
     pub fn is_stalled(&self) -> bool {
-        let rests =
-            |it: &Resource| it.next.is_empty() && Count::of(it).running == it.instances.len();
+        // The cluster does not stop a failed instance that it does not manage.
+        let rests = |it: &Resource| {
+            it.next.is_empty() && (!it.managed || Count::of(it).running == it.instances.len())
+        };
         self.snapshot.dc == DcState::Busy
             && self.lost.iter().any(|it| self.failures_of(&it.1.id).next().is_some())
             && self.snapshot.services().filter(|it| self.trial.affects(&it.id)).all(rests)

@@ -87,6 +87,9 @@ fn a_revert_and_its_cleanup_do_not_wait_for_other_services() {
     let reverted = changed(while_busy(&settled(&new, &FAILING)));
     assert!(job(&reverted).is_reverted());
     assert!(matches!(while_busy(&reverted), Step::Change(cleanups, _) if cleanups.len() == 1));
+    let unmanaged = load(&settled(&new, &[]), "rsc_defaults is-managed=false");
+    let rejected = with_result(&unmanaged, "web_monitor_10000@n3=6");
+    assert!(job(&changed(while_busy(&rejected))).is_reverted());
 }
 
 #[test]
@@ -107,6 +110,19 @@ fn a_revert_keeps_later_changes() {
     let later = settled(&load(&broken, &TYPO.replace("new", "third")), &FAILING);
     let late = ClusterSnapshot { now: after(Time::now(), 9999), ..snapshot(&later) };
     assert_eq!(changed(Trial::of(&later).unwrap().unwrap().next(&late)), jobs::without(&later));
+}
+
+#[test]
+fn a_trial_whose_time_is_up_before_the_start_of_its_service_is_extended_once() {
+    let late = |cib: &Element, seconds| {
+        let (now, dc) = (after(Time::now(), seconds), admin::idle::DcState::Busy);
+        changed(job(cib).next(&ClusterSnapshot { now, dc, idle_for: None, ..snapshot(cib) }))
+    };
+    let stopped = with_result(&committed(TYPO).1, "web_stop_0@n2=0");
+    let extended = late(&stopped, 1000);
+    assert!(!job(&extended).is_reverted());
+    assert!(job(&late(&settled(&extended, &FAILING), 1100)).is_reverted());
+    assert_eq!(late(&extended, 2000), jobs::without(&extended));
 }
 
 #[test]
