@@ -136,11 +136,12 @@ fn edited(
     cluster.require_this_release().map(|()| edited)
 }
 
-/// `credentials` contacts the witness, and returns the contents of their file.
+/// `credentials` contacts the witness, and returns the contents of their file. `note` learns of
+/// restarts.
 fn job(
     cluster: &mut Cluster,
-    request: &Request,
-    change: Change,
+    (request, change): (&Request, Change),
+    note: &mut dyn FnMut(String),
     credentials: impl FnOnce(&Device) -> io::Result<Vec<u8>>,
 ) -> Result<Job, Error> {
     let (new, device) = edited(cluster, request, change)?;
@@ -160,21 +161,25 @@ fn job(
     })?;
     let vote = Condition::Vote { host, port, limit: TIMEOUT + device.test_timeout };
     if let Some((_, Some(settings))) = sbd.as_ref().and_then(|it| it.restarts.first()) {
-        eprintln!(
-            "with a witness, sbd needs a watchdog timeout of {} s, so the cluster restarts on one \
-             node at a time",
+        note(format!(
+            "With a witness, sbd needs a watchdog timeout of {} s, so the cluster restarts on one \
+             node at a time. It then waits longer for the reset of a lost node.",
             settings.timeout_s
-        );
+        ));
     }
     Ok(recipes::witness(cluster.start(), new, Secret(secret), vote, sbd.as_ref()))
 }
 
 /// Enrols the cluster, and runs the job that installs the witness.
 pub(crate) fn install(request: &Request, change: Change) -> Result<String, Error> {
-    // A code works only once, but the job is planned again if another one comes first.
+    // A code works only once, so it must not be used up if the cluster refuses the restarts.
+    if change == Change::Add && sbd::is_used() {
+        plan_install(request, change)?;
+    }
+    // The job is planned again if another one comes first.
     let (code, mut enrolled, mut done) = (code_of(request)?, None, String::new());
     jobs::run(|cluster| {
-        job(cluster, request, change, |device| {
+        job(cluster, (request, change), &mut |it| eprintln!("{it}"), |device| {
             done = format!("all nodes have the vote of the witness {}", device.host);
             let credentials = enrolled.take().map_or_else(|| enrol(device, code), Ok)?;
             Ok(serde_json::to_vec(enrolled.insert(credentials))?)
@@ -186,8 +191,11 @@ pub(crate) fn install(request: &Request, change: Change) -> Result<String, Error
 pub(crate) fn plan_install(request: &Request, change: Change) -> Result<Plan, Error> {
     let code = code_of(request)?;
     let contact = |device: &Device| connect(device, code).map(|_| Vec::new());
-    let plan = Plan::of_job(|cluster| job(cluster, request, change, contact))?;
-    Ok(plan.and(code.map(|_| "The code was not checked, because it works only once.")))
+    let mut note = None;
+    let plan = Plan::of_job(|cluster| {
+        job(cluster, (request, change), &mut |it| note = Some(it), contact)
+    })?;
+    Ok(plan.and(note).and(code.map(|_| "The code was not checked, because it works only once.")))
 }
 
 /// Gives a running cluster a witness.
