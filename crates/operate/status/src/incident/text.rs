@@ -158,7 +158,13 @@ impl Incident {
             (FailureKind::Reset, ..) if failure.watchdog == Some(true) => {
                 format!("{node} was reset by its watchdog{when}")
             }
-            (FailureKind::Reset, ..) => format!("{node} went down without a shutdown{when}"),
+            (FailureKind::Reset, ..) if when.is_empty() => {
+                format!("{node} went down without a shutdown")
+            }
+            // An idle node may have run for another minute.
+            (FailureKind::Reset, ..) => {
+                format!("{node} went down without a shutdown after its last sign of life{when}")
+            }
             (FailureKind::RanTwice, ..) => {
                 let all = self.failures.iter().filter(|it| it.kind == FailureKind::RanTwice);
                 let nodes = all.filter(|it| it.resource == *resource).map(|it| it.node.clone());
@@ -207,7 +213,12 @@ impl Incident {
     pub fn report(&self, why: Option<&str>, now: i64) -> Vec<String> {
         let length = self.until.ms() - self.since.ms();
         let is_over = self.finished && !self.has_open_downtime();
-        let state = if is_over { "over after" } else { "not over after" };
+        let has_reset = self.failures.iter().any(|it| it.kind == FailureKind::Reset);
+        let state = match (is_over, has_reset) {
+            (true, false) => "over after",
+            (true, true) => "over after at most",
+            (false, _) => "not over after",
+        };
         let mut lines = vec![format!(
             "Incident of {}, {} ago, {state} {}",
             format_time(self.since.ms(), "%a %Y-%m-%d %H:%M:%S"),

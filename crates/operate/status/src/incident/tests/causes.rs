@@ -57,6 +57,8 @@ fn a_power_cut_of_all_idle_nodes_has_two_bounds() {
     );
     let [one] = &all[..] else { panic!("{all:?}") };
     assert_eq!((one.services[0].at_least_s, one.services[0].down_s), (Some(200.0), Some(260.0)));
+    assert!(one.summary.contains("shutdown after its last sign of life at"), "{}", one.summary);
+    assert!(one.report(None, 0)[0].contains("over after at most"));
 }
 
 #[test]
