@@ -39,7 +39,9 @@ fn node(id: u32, history: &[Operation], clock: u32) -> String {
 
 fn document(source: &str, target: &str) -> Arc<xml::Element> {
     let text = format!(
-        "<cib crm_feature_set='3.16.1' have-quorum='1'><configuration><nodes><node id='1' uname='n1'/>\
+        "<cib crm_feature_set='3.16.1' have-quorum='1'><configuration><crm_config>\
+         <cluster_property_set id='o'><nvpair id='o1' name='stonith-enabled' value='false'/>\
+         </cluster_property_set></crm_config><nodes><node id='1' uname='n1'/>\
          <node id='2' uname='n2'/></nodes><resources><primitive id='vm' class='ocf' \
          provider='pacemaker' type='Dummy'><meta_attributes id='m'><nvpair id='m1' \
          name='allow-migrate' value='true'/></meta_attributes></primitive></resources>\
@@ -103,7 +105,8 @@ fn a_corrected_parameter_clears_the_failure_of_a_migration() {
     let cib = document(&node(1, &[START, LEFT, ("stop", 0, 4)], 1000), &target);
     let input = Input { now: 2000, ..Input::default() }.in_cluster(&cib);
     let plan = scheduler::schedule(&cib, PlanOptions { input, ..PlanOptions::default() });
-    assert!(plan.graph_element().to_text().contains("vm_clear_failcount_0"));
+    let graph = plan.graph_element().to_text();
+    assert!(graph.contains("vm_clear_failcount_0"), "{graph}");
 }
 
 #[test]
