@@ -136,8 +136,8 @@ fn edited(
     cluster.require_this_release().map(|()| edited)
 }
 
-/// `credentials` contacts the witness, and returns the contents of their file. `note` learns of
-/// restarts.
+/// `credentials` contacts the witness, and returns the contents of their file. `note` receives a
+/// line for the user if the nodes must restart.
 fn job(
     cluster: &mut Cluster,
     (request, change): (&Request, Change),
@@ -176,7 +176,7 @@ pub(crate) fn install(request: &Request, change: Change) -> Result<String, Error
     if change == Change::Add && sbd::is_used() {
         plan_install(request, change)?;
     }
-    // The job is planned again if another one comes first.
+    // The job is planned again if another one comes first, and then reuses the enrolment.
     let (code, mut enrolled, mut done) = (code_of(request)?, None, String::new());
     jobs::run(|cluster| {
         job(cluster, (request, change), &mut |it| eprintln!("{it}"), |device| {
