@@ -256,9 +256,12 @@ impl Scheduler {
                 clear = true;
             }
         }
-        // An agent rejects a parameter on the target of a migration as it would in a start.
+        // An agent can reject a parameter in any action. After a failed stop, the resource may still
+        // run, so that failure must stay.
         let checks_parameters = matches!(entry.task, Task::Start | Task::Monitor)
-            || entry.task == Task::MigrateFrom && self.cluster.feature_set.is_some();
+            || matches!(entry.rc, Code::InvalidParameter | Code::NotConfigured)
+                && entry.task != Task::Stop
+                && self.cluster.feature_set.is_some();
         if !expired && is_last_failure && checks_parameters {
             if self.cluster.is_uname_connection(rsc) {
                 let (node, op) = (entry.node, entry.xml.clone());

@@ -98,15 +98,22 @@ fn a_failed_migration_is_recovered_once_although_the_clock_of_its_source_is_ahea
 }
 
 #[test]
-fn a_corrected_parameter_clears_the_failure_of_a_migration() {
-    let digest = "op-digest='9bf22f29ff213ad9c6936e77a0ae279a'";
-    let target = node(2, &[PROBE, ("migrate_from", 6, 3), ("stop", 0, 4)], 1000)
-        .replace("id='vm_migrate_from_0'", &format!("id='vm_last_failure_0' {digest}"));
-    let cib = document(&node(1, &[START, LEFT, ("stop", 0, 4)], 1000), &target);
-    let input = Input { now: 2000, ..Input::default() }.in_cluster(&cib);
-    let plan = scheduler::schedule(&cib, PlanOptions { input, ..PlanOptions::default() });
-    let graph = plan.graph_element().to_text();
-    assert!(graph.contains("vm_clear_failcount_0"), "{graph}");
+fn a_corrected_parameter_clears_the_failure_of_any_action_but_a_stop() {
+    let is_cleared = |task: &'static str, status, digest| {
+        let failure = format!("id='vm_last_failure_0' op-digest='{digest}'");
+        let history = [START, (task, status, 3), ("stop", 0, 4)];
+        let failed = node(1, &history, 1000).replacen(&format!("id='vm_{task}_0'"), &failure, 1);
+        let cib = document(&failed, &node(2, &[PROBE], 1000));
+        let input = Input { now: 2000, ..Input::default() }.in_cluster(&cib);
+        let plan = scheduler::schedule(&cib, PlanOptions { input, ..PlanOptions::default() });
+        plan.graph_element().to_text().contains("vm_clear_failcount_0")
+    };
+    let (other, same) = ("9bf22f29ff213ad9c6936e77a0ae279a", "f2317cad3d54cec5d7d7aa7d0bf35cf8");
+    for task in ["migrate_from", "migrate_to", "promote", "demote"] {
+        assert!(is_cleared(task, 6, other) && is_cleared(task, 2, other), "{task}");
+        assert!(!is_cleared(task, 6, same) && !is_cleared(task, 1, other), "{task}");
+    }
+    assert!(!is_cleared("stop", 6, other));
 }
 
 #[test]
