@@ -241,7 +241,8 @@ fn a_reset_of_all_nodes_counts_from_the_last_sign_of_life() {
         292 n1 decide fence::n3 start:web:n1 start:db:n2 start:old:n1 web= db= old=; \
         295 n1 fenced n3; 300 n1 start web n1; 301 n1 start db n2; 301 n1 start old n1";
     assert_eq!(downtimes(lines), ["db 3 min 21 s, web 3 min 20 s"]);
-    assert!(incidents(lines)[0].summary.starts_with("n1 was reset by its watchdog at "));
+    let begin = "n1 was reset by its watchdog after its last sign of life at ";
+    assert!(incidents(lines)[0].summary.starts_with(begin));
 }
 
 #[test]

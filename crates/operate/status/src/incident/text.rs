@@ -155,15 +155,14 @@ impl Incident {
         };
         match (failure.kind, resource, task, outcome) {
             (FailureKind::Lost, ..) => format!("{node} was lost{when}{end}"),
-            (FailureKind::Reset, ..) if failure.watchdog == Some(true) => {
-                format!("{node} was reset by its watchdog{when}")
-            }
-            (FailureKind::Reset, ..) if when.is_empty() => {
-                format!("{node} went down without a shutdown")
-            }
-            // An idle node may have run for another minute.
             (FailureKind::Reset, ..) => {
-                format!("{node} went down without a shutdown after its last sign of life{when}")
+                let how = match failure.watchdog {
+                    Some(true) => "was reset by its watchdog",
+                    _ => "went down without a shutdown",
+                };
+                // An idle node may have run for another minute.
+                let bound = if when.is_empty() { "" } else { " after its last sign of life" };
+                format!("{node} {how}{bound}{when}")
             }
             (FailureKind::RanTwice, ..) => {
                 let all = self.failures.iter().filter(|it| it.kind == FailureKind::RanTwice);
