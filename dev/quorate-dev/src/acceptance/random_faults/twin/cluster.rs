@@ -22,10 +22,22 @@ const OBSERVATION_INTERVAL: Duration = Duration::from_millis(300);
 /// Half of the token timeout.
 const PAUSE: Duration = Duration::from_secs(5);
 const START_ATTEMPTS: u32 = 4;
-/// Prints the CIB, and fails unless the cluster is at rest. The CIB must stay the same for a second,
-/// because a fail count arrives after its result.
-const REST: &str = "cib=$(cibadmin -Q) || exit; sleep 1 & crm_resource --wait >/dev/null 2>&1 && \
-    wait && [ \"$cib\" = \"$(cibadmin -Q)\" ] && printf %s \"$cib\"";
+/// Succeeds once the scheduler has nothing left to do.
+const NO_ACTIONS: &str = "crm_resource --wait";
+/// Pacemaker's DC can stay idle until its next recheck although the scheduler has actions left, for
+/// example after it has fenced the node of an unmanaged resource. Ours must not.
+const NO_ACTIONS_OR_IDLE: &str = "timeout 30 crm_resource --wait || \
+    { [ $? = 124 ] && crmadmin -S \"$(crmadmin -D | awk '{print $NF}')\" | grep S_IDLE; }";
+
+/// Prints the CIB, and fails unless the cluster is at rest. The CIB must stay the same during the
+/// wait, and for at least a second, because a fail count arrives after its result.
+fn rest_query(stack: Stack) -> String {
+    let wait = if stack == Stack::Debian { NO_ACTIONS_OR_IDLE } else { NO_ACTIONS };
+    format!(
+        "cib=$(cibadmin -Q) || exit; sleep 1 & {{ {wait}; }} >/dev/null 2>&1 && wait && \
+         [ \"$cib\" = \"$(cibadmin -Q)\" ] && printf %s \"$cib\""
+    )
+}
 
 pub(super) struct Cluster<'a> {
     site: &'a mut dyn Site,
@@ -199,7 +211,7 @@ impl<'a> Cluster<'a> {
     }
 
     fn rest(&mut self) -> io::Result<()> {
-        let text = self.await_success(REST)?;
+        let text = self.await_success(&rest_query(self.stack))?;
         let cib =
             xml::parse(&text).map_err(|error| io::Error::other(format!("{error}: {text}")))?;
         for node in self.members.clone() {
