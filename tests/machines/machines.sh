@@ -204,6 +204,22 @@ install_test_agent() { # MACHINE
 
 break_action() { on "$1" install -D /dev/null "/run/lab/$2.$1"; } # MACHINE RESOURCE.ACTION
 
+# The machines share this host's kernel, which sbd must not reset. With /root/broken, sbd fails to start
+# with our settings.
+run_sbd_without_watchdog() { # MACHINE
+    local folder=$MACHINES/$1/root/etc/systemd/system/sbd.service.d
+    on "$1" sh -c 'touch /root/sysrq && { [ ! -e /proc/sysrq-trigger ] || mount --bind /root/sysrq /proc/sysrq-trigger; }' &&
+        mkdir -p "$folder" &&
+        printf '%s\n' '[Service]' 'ExecStartPre=/bin/sh -c "! test -e /root/broken || ! grep -q QUORATE /etc/default/sbd"' ExecStart= \
+            'ExecStart=/usr/sbin/sbd -R -w /dev/null -p /run/sbd.pid watch' >"$folder/test.conf"
+}
+
+# Follows the installation of sbd. /dev/watchdog9 passes for a watchdog.
+prepare_sbd() { # MACHINE
+    on "$1" sh -ec 'systemctl disable sbd; mknod /dev/watchdog9 c 1 3
+        sed -i "s/^SBD_MOVE_TO_ROOT_CGROUP=.*/SBD_MOVE_TO_ROOT_CGROUP=no/" /etc/default/sbd'
+}
+
 # Records in shared/boots when a machine is down: the unit starts before the cluster, and stops after it.
 record_boots() { # MACHINE
     cat >"$MACHINES/$1/root/etc/systemd/system/record.service" <<UNIT

@@ -132,7 +132,7 @@ fn differs(key: &str, file: Option<&String>, engine: Option<&String>) -> bool {
 }
 
 /// The keys of each node, without their prefix.
-fn nodes(keys: &Keys) -> Vec<Keys> {
+pub(crate) fn nodes(keys: &Keys) -> Vec<Keys> {
     let mut nodes: BTreeMap<&str, Keys> = BTreeMap::new();
     for (key, value) in keys {
         if let Some((at, key)) =

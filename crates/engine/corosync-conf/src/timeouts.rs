@@ -5,6 +5,7 @@
 use totem::Config;
 
 use crate::cmap::{Map, Value};
+use crate::loaded::{self, Keys};
 use crate::text::Conf;
 use crate::timing::Timing;
 
@@ -49,15 +50,24 @@ impl Timeouts {
 
     /// As [`Timeouts::of_map`].
     pub fn of_conf(conf: &Conf) -> Timeouts {
+        Timeouts::of_texts(|key| conf.get(key).ok()?.pop(), conf.nodes().len())
+    }
+
+    /// As [`Timeouts::of_map`].
+    pub fn of_keys(keys: &Keys) -> Timeouts {
+        Timeouts::of_texts(|key| keys.get(key).cloned(), loaded::nodes(keys).len())
+    }
+
+    fn of_texts(text_of: impl Fn(&str) -> Option<String>, nodes: usize) -> Timeouts {
         let totem = ["token", "token_coefficient", "consensus"].map(|key| format!("totem.{key}"));
         let device = ["model", "timeout", "sync_timeout"].map(|key| format!("quorum.device.{key}"));
         let mut map = Map::new();
         for key in totem.iter().chain(&device) {
-            if let Some(text) = conf.get(key).ok().and_then(|mut all| all.pop()) {
+            if let Some(text) = text_of(key) {
                 map.put(key, text.parse().map_or_else(|_| Value::text(&text), Value::U32));
             }
         }
-        Timeouts::of_map(&map, conf.nodes().len())
+        Timeouts::of_map(&map, nodes)
     }
 
     fn new(token: u32, consensus: u32, device: Option<(u32, u32)>) -> Timeouts {
@@ -92,6 +102,12 @@ impl Timeouts {
     /// Whether this watchdog timeout resets no healthy node, and a lost one within twice its time.
     pub fn allows_watchdog(&self, watchdog_s: u32) -> bool {
         watchdog_s.saturating_mul(1000) > self.blocked_ms().max(self.latest_reset_ms())
+    }
+
+    /// sbd distrusts a quorum that may wait for a witness longer than the watchdog timeout. Without
+    /// disks, it then resets its node although nothing has failed.
+    pub fn is_trusted_by_sbd(&self, watchdog_s: u32) -> bool {
+        !self.has_witness || self.witness_sync / 1000 <= watchdog_s
     }
 
     /// With the timeout that sbd really uses, if that is longer.

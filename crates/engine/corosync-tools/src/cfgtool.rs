@@ -59,14 +59,15 @@ enum Action {
     Usage,
     Status { brief: bool, old_layout: bool },
     Nodes,
-    Reload,
+    Reload { force: bool },
     Reopen,
     Kill(NodeId),
     Addresses(NodeId),
     Shutdown { force: bool },
 }
 
-pub(super) fn run(args: &[String]) -> i32 {
+/// `check_reload` says why the file on this node must not be loaded.
+pub fn run(args: &[String], check_reload: fn() -> Result<(), String>) -> i32 {
     let program = args.first().map_or("corosync-cfgtool", String::as_str);
     let action = match read_args(program, args.get(1..).unwrap_or_default()) {
         Ok(action) => action,
@@ -77,16 +78,22 @@ pub(super) fn run(args: &[String]) -> i32 {
         return 0;
     }
     match &action {
-        Action::Reload => print_out("Reloading corosync.conf...\n"),
+        Action::Reload { .. } => print_out("Reloading corosync.conf...\n"),
         Action::Kill(node) => print_out(&format!("Killing node {node}\n")),
         _ => {}
+    }
+    if let Action::Reload { force: false } = action
+        && let Err(why) = check_reload()
+    {
+        print_error(format_args!("Could not reload configuration: {why}"));
+        return CsError::INVALID_PARAM.code();
     }
     match Cfg::connect() {
         Ok(mut cfg) => perform(action, &mut cfg),
         Err(error) => {
             // These two actions print the error's name; the others print its number.
             let error = match action {
-                Action::Reload | Action::Reopen => error.to_string(),
+                Action::Reload { .. } | Action::Reopen => error.to_string(),
                 _ => error.0.to_string(),
             };
             print_error(format_args!(
@@ -119,7 +126,7 @@ fn read_args(program: &str, args: &[String]) -> Result<Action, i32> {
             's' => action = Action::Status { brief: false, old_layout },
             'n' => action = Action::Nodes,
             'b' => brief = true,
-            'R' => action = Action::Reload,
+            'R' => action = Action::Reload { force: false },
             'L' => action = Action::Reopen,
             'k' => action = Action::Kill(node(value)?),
             'a' => action = Action::Addresses(node(value)?),
@@ -133,6 +140,7 @@ fn read_args(program: &str, args: &[String]) -> Result<Action, i32> {
     }
     Ok(match action {
         Action::Status { old_layout, .. } => Action::Status { brief, old_layout },
+        Action::Reload { .. } => Action::Reload { force },
         Action::Shutdown { .. } => Action::Shutdown { force },
         action => action,
     })
@@ -143,7 +151,7 @@ fn perform(action: Action, cfg: &mut Cfg) -> i32 {
         Action::Usage => 0,
         Action::Status { brief, old_layout } => status(cfg, brief, old_layout),
         Action::Nodes => nodes(cfg),
-        Action::Reload => match cfg.reload() {
+        Action::Reload { .. } => match cfg.reload() {
             Ok(()) => {
                 print_out("Done\n");
                 0

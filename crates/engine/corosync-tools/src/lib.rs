@@ -7,7 +7,7 @@
 //! Source: `spec/corosync-conf-and-tools.md` §6.
 
 mod blackbox;
-mod cfgtool;
+pub mod cfgtool;
 pub mod cmap_text;
 mod cmapctl;
 mod cpgtool;
@@ -21,11 +21,10 @@ mod xmlproc;
 use base::Applet;
 use std::io::Write;
 
-/// The commands of this crate.
+/// The commands of this crate, except [`cfgtool`], which needs a check from a higher crate.
 pub fn applets() -> Vec<Applet> {
     let sbin = |name, run| Applet { name, dir: "sbin", run };
     vec![
-        sbin("corosync-cfgtool", cfgtool::run),
         sbin("corosync-cmapctl", cmapctl::run),
         sbin("corosync-cpgtool", cpgtool::run),
         sbin("corosync-keygen", keygen::run),

@@ -29,7 +29,7 @@ pub mod token;
 
 pub use command::{command, run};
 pub use gather::measurements_keys;
-pub use loaded::differences_from_engine;
+pub use loaded::{differences_from_engine, keys_of_engine};
 
 use std::path::Path;
 

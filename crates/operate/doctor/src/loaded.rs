@@ -8,6 +8,12 @@ use corosync_conf::parse::Parsed;
 /// # Errors
 /// The engine does not respond.
 pub fn differences_from_engine(file: &Parsed) -> Result<Vec<Difference>, CsError> {
+    Ok(loaded::differences(&loaded::keys_of(file), &keys_of_engine()?))
+}
+
+/// # Errors
+/// The engine does not respond.
+pub fn keys_of_engine() -> Result<Keys, CsError> {
     let (mut cmap, mut engine) = (Cmap::connect()?, Keys::new());
     for section in loaded::SECTIONS {
         for (key, value) in cmap.entries(section)? {
@@ -15,5 +21,5 @@ pub fn differences_from_engine(file: &Parsed) -> Result<Vec<Difference>, CsError
             engine.extend(number.or(value.as_str().map(Into::into)).map(|text| (key, text)));
         }
     }
-    Ok(loaded::differences(&loaded::keys_of(file), &engine))
+    Ok(engine)
 }

@@ -92,7 +92,9 @@ fn check_watchdog(host: &dyn Host, job: &Job) -> Result<(), Error> {
         return Ok(());
     }
     match host.answer(&Question::Sbd(sbd::Question::default())) {
-        Answer::Sbd(report) => sbd::check_growth(&report, &old, &new).map_err(Error::Refused),
+        Answer::Sbd(report) if report.runs() => {
+            sbd::check_growth(&report.settings, &old, &new).map_err(Error::Refused)
+        }
         _ => Ok(()),
     }
 }

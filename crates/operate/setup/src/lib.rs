@@ -58,6 +58,11 @@ pub fn applets() -> Vec<Applet> {
         Applet { name: "doctor", dir: "", run: token::run_doctor },
         Applet { name: "cluster", dir: "", run: command::run },
         Applet { name: "witness", dir: "", run: witness::command::run },
+        Applet {
+            name: "corosync-cfgtool",
+            dir: "sbin",
+            run: |args| corosync_tools::cfgtool::run(args, sbd::check_reload),
+        },
     ]
 }
 

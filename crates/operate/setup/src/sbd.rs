@@ -7,6 +7,7 @@
 
 mod change;
 pub(crate) mod local;
+mod reload;
 pub(crate) mod restart;
 
 pub use change::{Progress, change, enable, is_used, prepare, purge, reports, write};
@@ -16,5 +17,6 @@ pub use member::sbd::options::{OPTIONS, devices};
 pub(crate) use member::sbd::with_node;
 pub use member::sbd::{Disks, Question, Report, Request, Settings, State};
 pub use pacemaker_client::sbd::settings_path;
+pub(crate) use reload::check_reload;
 
 pub(crate) const UNIT: &str = "sbd.service";

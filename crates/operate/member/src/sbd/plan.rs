@@ -154,14 +154,16 @@ pub fn is_too_short(reports: &Reports, derived: &Timeouts) -> bool {
     })
 }
 
-/// Refuses a new `corosync.conf` for which a timeout that Quorate has derived would be too short. A
-/// join can lengthen the token timeout, and `add-witness` of release 0.4.0 does not change sbd.
-pub fn check_growth(report: &Report, old: &Timeouts, new: &Timeouts) -> Result<(), String> {
-    let Settings { timeout_s, is_derived, .. } = report.settings;
-    if !report.runs() || !is_derived || !old.allows_watchdog(timeout_s) {
-        return Ok(());
-    }
-    new.allows_watchdog(timeout_s).then_some(()).ok_or_else(|| {
+/// Refuses a new `corosync.conf` for which the timeout of a running sbd would be too short. A join
+/// can lengthen the token timeout, and `add-witness` of release 0.4.0, pcs and an edit by hand do not
+/// change sbd. A timeout that the administrator has chosen is refused only if sbd would reset the node
+/// without any failure.
+pub fn check_growth(settings: &Settings, old: &Timeouts, new: &Timeouts) -> Result<(), String> {
+    let timeout_s = settings.timeout_s;
+    let breaks = |rule: fn(&Timeouts, u32) -> bool| rule(old, timeout_s) && !rule(new, timeout_s);
+    let is_harmful = settings.is_derived && breaks(Timeouts::allows_watchdog)
+        || settings.disks.is_empty() && breaks(Timeouts::is_trusted_by_sbd);
+    (!is_harmful).then_some(()).ok_or_else(|| {
         format!(
             "after this change, a new membership can take too long for sbd's watchdog timeout of \
              {timeout_s} s. Run `crm sbd configure watchdog-timeout={}` first",

@@ -136,13 +136,25 @@ fn a_witness_needs_a_change_only_if_the_timeout_in_use_is_too_short() {
 
 #[test]
 fn a_change_must_not_outgrow_a_derived_timeout() {
-    let (old, mut report) = (Timeouts::of_token(3000), nodes("", 10).remove(0).1);
-    assert_eq!(check_growth(&report, &old, &Timeouts::of_token(3650)), Ok(()));
+    let (old, derived) = (Timeouts::of_token(3000), nodes("", 10).remove(0).1.settings);
+    assert_eq!(check_growth(&derived, &old, &Timeouts::of_token(3650)), Ok(()));
     for (new, advice) in [(Timeouts::of_token(4300), "=13`"), (old.with_witness(), "=21`")] {
-        assert!(check_growth(&report, &old, &new).unwrap_err().contains(advice));
+        assert!(check_growth(&derived, &old, &new).unwrap_err().contains(advice));
     }
-    report.settings.is_derived = false;
-    assert_eq!(check_growth(&report, &old, &old.with_witness()), Ok(()));
+}
+
+#[test]
+fn a_chosen_timeout_is_refused_only_if_sbd_would_reset_the_node_without_a_failure() {
+    let old = Timeouts::of_token(3000);
+    let accepts = |disks, timeout_s, old, new| {
+        let chosen = Settings { is_derived: false, ..nodes(disks, timeout_s).remove(0).1.settings };
+        check_growth(&chosen, &old, &new).is_ok()
+    };
+    let with_witness = old.with_witness();
+    assert!(accepts("", 10, old, Timeouts::of_token(10_000)));
+    assert!(!accepts("", 11, old, with_witness) && accepts("", 12, old, with_witness));
+    assert!(accepts("/dev/a", 11, old, with_witness));
+    assert!(accepts("", 11, with_witness, with_witness));
 }
 
 #[test]
