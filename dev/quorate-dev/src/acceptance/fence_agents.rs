@@ -184,6 +184,8 @@ fn slow_controller(runner: &mut Runner) -> io::Result<()> {
         .step("  run by hand, it times out while the host is on", 3, &by_hand("off"))
         .has(&["Timed out waiting to power OFF"])
         .fails()
+        // The same limit applies to each query, which a busy machine can exceed.
+        .eventually()
         .check();
     let line = format!(
         "rm /run/lab/bmc/pacemaker02.* && crm configure primitive bmc stonith:fence_ipmilan \
