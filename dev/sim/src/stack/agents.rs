@@ -235,7 +235,8 @@ impl Running {
         // As in our own agents, an invalid parameter fails neither a stop nor a probe that finds
         // nothing.
         let is_checked = matches!(call.action.as_str(), "start" | "migrate_from")
-            || call.action == "monitor" && self.resources.contains(&call.resource);
+            || matches!(call.action.as_str(), "monitor" | "promote" | "demote" | "migrate_to")
+                && self.resources.contains(&call.resource);
         let is_set = |name| call.params.get(name).is_some_and(|it| it == "true");
         if is_checked && (is_set(INVALID) || is_set(BROKEN)) {
             return Outcome::new(ocf::NOT_CONFIGURED, ExecStatus::Done);
