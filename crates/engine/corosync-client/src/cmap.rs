@@ -178,6 +178,11 @@ impl Value {
             _ => None,
         }
     }
+
+    /// An integer or a string, as `corosync.conf` would have it.
+    pub fn to_text(&self) -> Option<String> {
+        self.as_i128().map(|it| it.to_string()).or(self.as_str().map(Into::into))
+    }
 }
 
 /// Identifies a subscription to changes that [`Cmap::track`] created.

@@ -58,7 +58,17 @@ impl Timeouts {
         Timeouts::of_texts(|key| keys.get(key).cloned(), loaded::nodes(keys).len())
     }
 
-    fn of_texts(text_of: impl Fn(&str) -> Option<String>, nodes: usize) -> Timeouts {
+    /// The values of a running engine. `text_of` reads a key of its cmap.
+    pub fn of_engine(mut text_of: impl FnMut(&str) -> Option<String>) -> Timeouts {
+        let text_of = |key: &str| match key.starts_with("totem.") {
+            true => text_of(&format!("runtime.config.{key}")),
+            false => text_of(key),
+        };
+        // The token timeout at run time already has the share of each node.
+        Timeouts::of_texts(text_of, 0)
+    }
+
+    fn of_texts(mut text_of: impl FnMut(&str) -> Option<String>, nodes: usize) -> Timeouts {
         let totem = ["token", "token_coefficient", "consensus"].map(|key| format!("totem.{key}"));
         let device = ["model", "timeout", "sync_timeout"].map(|key| format!("quorum.device.{key}"));
         let mut map = Map::new();
@@ -102,6 +112,17 @@ impl Timeouts {
     /// Whether this watchdog timeout resets no healthy node, and a lost one within twice its time.
     pub fn allows_watchdog(&self, watchdog_s: u32) -> bool {
         watchdog_s.saturating_mul(1000) > self.blocked_ms().max(self.latest_reset_ms())
+    }
+
+    /// How much longer than twice its watchdog timeout the others must wait for a node that has these
+    /// values. They may still have a shorter token timeout, so its whole detection counts.
+    pub fn extra_wait_s(&self, watchdog_s: u32) -> u32 {
+        if self.allows_watchdog(watchdog_s) {
+            return 0;
+        }
+        let late_s = self.blocked_ms().saturating_add(self.latest_reset_ms()).div_ceil(1000);
+        let wait_s = late_s.saturating_add(watchdog_s).max(reset_wait_s(self.watchdog_s));
+        wait_s.saturating_sub(reset_wait_s(watchdog_s))
     }
 
     /// sbd distrusts a quorum that may wait for a witness longer than the watchdog timeout. Without
@@ -186,6 +207,28 @@ mod tests {
         }
         let usual = Timeouts::of_token(3000);
         assert!(!usual.allows_watchdog(8) && !usual.with_witness().allows_watchdog(10));
+    }
+
+    #[test]
+    fn the_wait_grows_only_for_a_watchdog_timeout_that_is_too_short() {
+        for (token, watchdog_s, extra_s) in
+            [(3000, 10, 0), (3650, 10, 0), (3000, 21, 0), (10_000, 10, 30), (10_000, 21, 18)]
+        {
+            assert_eq!(Timeouts::of_token(token).extra_wait_s(watchdog_s), extra_s, "{token}");
+        }
+    }
+
+    #[test]
+    fn the_values_of_an_engine_are_those_of_its_file() {
+        let nodes = "node {\n}\n".repeat(4);
+        let text = format!("totem {{\ntoken: 5000\n}}\nnodelist {{\n{nodes}}}\n");
+        let of_engine = Timeouts::of_engine(|key| match key {
+            "totem.token" => Some("5000".into()),
+            "runtime.config.totem.token" => Some("6300".into()),
+            "runtime.config.totem.consensus" => Some("7560".into()),
+            _ => None,
+        });
+        assert_eq!(of_engine, Timeouts::of_conf(&Conf::parse(text.as_bytes()).unwrap()));
     }
 
     #[test]

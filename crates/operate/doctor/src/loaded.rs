@@ -17,8 +17,7 @@ pub fn keys_of_engine() -> Result<Keys, CsError> {
     let (mut cmap, mut engine) = (Cmap::connect()?, Keys::new());
     for section in loaded::SECTIONS {
         for (key, value) in cmap.entries(section)? {
-            let number = value.as_i128().map(|it| it.to_string());
-            engine.extend(number.or(value.as_str().map(Into::into)).map(|text| (key, text)));
+            engine.extend(value.to_text().map(|text| (key, text)));
         }
     }
     Ok(engine)

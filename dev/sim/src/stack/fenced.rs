@@ -266,6 +266,9 @@ impl Host {
                     self.fenced().into_iter().for_each(|side| side.inspects_sbd = true);
                 }
                 sbd_check::Output::Checked(flaw) => self.fenced_input(env, Input::SbdChecked(flaw)),
+                sbd_check::Output::ExtraWait(seconds) => {
+                    self.fenced_input(env, Input::ExtraWait(seconds));
+                }
                 sbd_check::Output::Publish(code) => {
                     let mut update = Element::new("create_attrd_op")
                         .with("t", "attrd")

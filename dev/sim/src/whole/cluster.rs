@@ -138,8 +138,9 @@ impl Cluster {
         if let Older::Node(at) = mix.older {
             world.nodes[at].policy = Policy::None;
         }
-        let document = mix.document(&timeouts);
-        let watchdog_s = mix.has_sbd().then_some(timeouts.watchdog_s);
+        let derived = mix.earlier_token_ms.map_or(timeouts, Timeouts::of_token);
+        let document = mix.document(&derived);
+        let watchdog_s = mix.has_sbd().then_some(derived.watchdog_s);
         let desired = DesiredState::read(&conf.text(), vec![0], watchdog_s.unwrap_or(0))
             .expect("the generated device is valid");
         let setup = Setup {

@@ -93,6 +93,8 @@ pub(super) struct Mix {
     pub fencing: Fencing,
     pub no_quorum: NoQuorum,
     pub token_ms: u32,
+    /// The token timeout that sbd's timeouts were derived from, before an edit by hand.
+    pub earlier_token_ms: Option<u32>,
     pub links: u8,
     pub excludes: bool,
     pub shutdown_lock: bool,
@@ -172,6 +174,7 @@ impl Mix {
             fencing,
             no_quorum,
             token_ms: pick(random, &[1000, 1000, 1500, 3000]),
+            earlier_token_ms: None,
             links: pick(random, &[1, 1, 1, 1, 2]),
             excludes: random.random_bool(0.7),
             shutdown_lock: random.random_bool(0.2),

@@ -8,7 +8,8 @@
 use std::time::Duration;
 
 use base::Time;
-use pacemaker::fenced::sbd_check::Facts;
+use corosync_conf::timeouts::Timeouts;
+use pacemaker::fenced::sbd_check::{Derived, Facts};
 use pacemaker_client::sbd::running::{Device, Start};
 
 pub(super) const LATE_MAX_MS: u32 = 4300;
@@ -71,8 +72,8 @@ impl Sbd {
         }
     }
 
-    /// What an inspection of the process finds.
-    pub fn facts(&self, node: &str) -> Facts {
+    /// What an inspection of the process finds. `engine` has the values of the node's engine.
+    pub fn facts(&self, node: &str, engine: Option<Timeouts>) -> Facts {
         let watches_pacemaker = self.defect != Some(Defect::IgnoresPacemaker);
         let device =
             |it: Duration| Device { timeout_s: Some(it.as_secs() as u32), stays_armed: false };
@@ -80,6 +81,8 @@ impl Sbd {
             start: Some(Start { node: node.into(), watches_pacemaker }),
             device: Ok(self.device_timeout().map(device)),
             reads_cib: Some(true),
+            derived: engine
+                .map(|engine| Derived { watchdog_s: self.timeout.as_secs() as u32, engine }),
         }
     }
 

@@ -10,6 +10,8 @@ pub const DEVICE: &str = "watchdog";
 pub const AGENT: &str = "fence_watchdog";
 /// The transient attribute in which a node publishes its [`Sbd`].
 pub const ATTRIBUTE: &str = "#sbd";
+/// The setting with the last timeout that Quorate derived from the token timeout.
+pub const DERIVED: &str = "QUORATE_DERIVED_TIMEOUT";
 /// What sbd uses if `SBD_WATCHDOG_TIMEOUT` is not set.
 const DEFAULT_MS: i64 = 5000;
 
@@ -70,6 +72,11 @@ impl SbdTimeout {
     /// As [`SbdTimeout::ms_or_default`], rounded up to seconds.
     pub fn seconds(&self) -> u32 {
         u32::try_from(self.ms_or_default().unsigned_abs().div_ceil(1000)).unwrap_or(u32::MAX)
+    }
+
+    /// `derived` is the value of [`DERIVED`]. Any other timeout is the administrator's.
+    pub fn is_derived(&self, derived: Option<&str>) -> bool {
+        derived == Some(&self.seconds().to_string())
     }
 
     /// How long a node with this setting waits for another node's watchdog; 0 means not at all. A

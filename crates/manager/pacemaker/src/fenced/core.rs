@@ -79,6 +79,8 @@ pub enum Input<'a> {
     Watchdog(Watchdog),
     /// This node's sbd was checked.
     SbdChecked(Option<cib::fencing::sbd_flaw::Flaw>),
+    /// The other nodes must wait this many seconds longer for this node's reset.
+    ExtraWait(u32),
     /// This fencer exits next. These nodes have active resources that the cluster does not manage.
     Exits(Vec<String>),
     Warned(cib::fencing::stop_warning::StopWarning),
@@ -302,6 +304,7 @@ impl Core {
             }
             Input::Watchdog(watchdog) => self.on_watchdog(watchdog),
             Input::SbdChecked(flaw) => self.on_sbd_checked(flaw),
+            Input::ExtraWait(seconds) => self.on_extra_wait(seconds),
             Input::Exits(nodes) => self.doubt(nodes),
             Input::Warned(warning) => self.on_stop_warning(warning),
         }

@@ -198,10 +198,11 @@ impl Core {
         };
         let tries = device.settings.tries(action);
         let fences = matches!(action, "off" | "reboot" | "poweroff");
-        let pause = if fences && delay_s >= 0 {
-            self.delay_of(id, target.as_deref(), delay_s)
-        } else {
-            Duration::ZERO
+        let for_disk = self.disk_delay(device, target.as_deref());
+        let pause = match (fences, delay_s) {
+            (false, _) => Duration::ZERO,
+            (true, ..0) => for_disk,
+            (true, _) => for_disk + self.delay_of(id, target.as_deref(), delay_s),
         };
         self.last_job += 1;
         let job = Job {

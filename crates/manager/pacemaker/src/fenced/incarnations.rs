@@ -4,8 +4,8 @@
 //! when peers join or leave. A peer that rejoins with the same id has not been powered off.
 //! Upstream's fencers send no id, so any of them that rejoins may have been powered off.
 //!
-//! The hello also says whether sbd runs on the node, and names its flaw. Peers keep that after the
-//! node is lost, and pass the flaw on to fencers that start later.
+//! The hello also says whether sbd runs on the node, and names its flaw and its extra wait. Peers
+//! keep that after the node is lost, and pass the last two on to fencers that start later.
 
 use std::collections::BTreeMap;
 
@@ -13,6 +13,8 @@ use cib::fencing::left_active::LeftActive;
 use cib::fencing::sbd_flaw::Flaw;
 use cib::fencing::watchdog::Sbd;
 use xml::Element;
+
+use super::wire;
 
 /// The incarnation ids of this fencer and its peers.
 #[derive(Debug, Default)]
@@ -27,6 +29,9 @@ pub struct PeerIncarnations {
     flaws: BTreeMap<String, Option<Flaw>>,
     /// The flaw that is not in `flaws`, because it must outlast this process.
     pub left_active: LeftActive,
+    pub own_extra_wait_s: u32,
+    /// By node name in lower case.
+    extra_waits_s: BTreeMap<String, u32>,
 }
 
 impl PeerIncarnations {
@@ -53,8 +58,15 @@ impl PeerIncarnations {
         self.left_active.flaw_of(peer).or_else(announced)
     }
 
+    /// How much longer than configured a peer may need to reset itself.
+    pub fn extra_wait_s(&self, peer: &str) -> u32 {
+        self.extra_waits_s.get(&peer.to_ascii_lowercase()).copied().unwrap_or(0)
+    }
+
     pub fn knows_flaws(&self) -> bool {
-        self.flaws.values().any(Option::is_some) || !self.left_active.is_empty()
+        self.flaws.values().any(Option::is_some)
+            || self.extra_waits_s.values().any(|it| *it > 0)
+            || !self.left_active.is_empty()
     }
 
     /// Upstream's `poke` message, which announces the node name, extended with our id.
@@ -75,6 +87,13 @@ impl PeerIncarnations {
             hello.push(
                 Element::new("sbd_flaw").with("node", node.as_str()).with("code", flaw.code()),
             );
+        }
+        if self.own_extra_wait_s > 0 {
+            hello.set("st_sbd_extra", self.own_extra_wait_s.to_string());
+        }
+        for (node, seconds) in self.extra_waits_s.iter().filter(|(_, it)| **it > 0) {
+            let extra = Element::new("sbd_extra").with("node", node.as_str());
+            hello.push(extra.with("seconds", seconds.to_string()));
         }
         self.left_active.write_to(&mut hello);
         if self.own.is_empty() { hello } else { hello.with("st_life", self.own.as_str()) }
@@ -98,6 +117,11 @@ impl PeerIncarnations {
                 (None, Some(flaw)) => _ = self.flaws.entry(node.to_owned()).or_insert(Some(flaw)),
                 (None, None) => {}
             }
+        }
+        self.extra_waits_s.insert(peer.to_ascii_lowercase(), wire::number(hello, "st_sbd_extra"));
+        for passed_on in hello.children_named("sbd_extra") {
+            let Some(node) = passed_on.get("node") else { continue };
+            self.extra_waits_s.entry(node.to_owned()).or_insert(wire::number(passed_on, "seconds"));
         }
         let doubted = hello.children_named("sbd_doubt").filter_map(|it| it.get("node"));
         doubted.filter(|node| !is_peer(node)).for_each(|node| _ = self.left_active.doubt(node));

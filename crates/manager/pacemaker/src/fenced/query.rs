@@ -6,6 +6,8 @@
 //!
 //! Source: `spec/pacemaker-ipc.md` §9.4, `spec/remote-and-fencing.md` §10.2.
 
+use std::time::Duration;
+
 use agents::Outcome;
 use agents::exit_status::ExecStatus;
 use agents::fence::Capabilities;
@@ -88,7 +90,12 @@ pub fn is_required_for_unfencing(device: &Device) -> bool {
 
 /// Builds a device's entry in a query reply. `action` holds the queried action, its target, and
 /// this node's relation to the target. Without it, the entry omits the action properties.
-pub fn describe(device: &Device, action: Option<(&str, &str, TargetRelation)>) -> Element {
+/// `extra_delay` adds to the device's own delays.
+pub fn describe(
+    device: &Device,
+    action: Option<(&str, &str, TargetRelation)>,
+    extra_delay: Duration,
+) -> Element {
     let capabilities = device.capabilities.unwrap_or_default();
     let mut element = Element::new("st_device_id")
         .with("id", device.id.as_str())
@@ -105,9 +112,10 @@ pub fn describe(device: &Device, action: Option<(&str, &str, TargetRelation)>) -
             element.set("st_action_timeout", seconds.to_string());
         }
         let delays = device.settings.delays(Some(target));
-        if action != "on" && !delays.max.is_zero() {
-            element.set("st_delay_max", delays.max.as_secs().to_string());
-            element.set("st_delay_base", delays.base.as_secs().to_string());
+        let (base, max) = (delays.base + extra_delay, delays.max + extra_delay);
+        if action != "on" && !max.is_zero() {
+            element.set("st_delay_max", max.as_secs().to_string());
+            element.set("st_delay_base", base.as_secs().to_string());
         }
         if !is_allowed(capabilities, action, relation) {
             element.set("st_action_disallowed", "true");
@@ -242,6 +250,7 @@ mod tests {
         let candidate = QueryResult::read(&describe(
             &there,
             Some(("reboot", "n", TargetRelation::SelfForbidden)),
+            Duration::ZERO,
         ))
         .unwrap();
         assert!(
@@ -250,9 +259,12 @@ mod tests {
         assert!(candidate.on.required && !candidate.off.required && !candidate.requested.required);
         assert_eq!((candidate.off.timeout_s, candidate.requested.timeout_s), (Some(300), None));
         assert_eq!((candidate.off.delay_max_s, candidate.on.delay_max_s), (7, 0));
-        let candidate =
-            QueryResult::read(&describe(&there, Some(("on", "n", TargetRelation::SelfForbidden))))
-                .unwrap();
+        let candidate = QueryResult::read(&describe(
+            &there,
+            Some(("on", "n", TargetRelation::SelfForbidden)),
+            Duration::ZERO,
+        ))
+        .unwrap();
         assert!(
             !candidate.requested.disallowed && candidate.requested.required && candidate.can_on
         );

@@ -7,6 +7,7 @@ use std::time::Duration;
 use base::Time;
 use cib::fencing::sbd_flaw::Flaw;
 use cib::fencing::stop_warning::StopWarning;
+use corosync_conf::timeouts::Timeouts;
 use pacemaker_client::sbd::running::{Device, Start};
 use xml::Element;
 
@@ -32,6 +33,8 @@ pub enum Output {
     Inspect { tries_cib: bool },
     /// The result for the fencer.
     Checked(Option<Flaw>),
+    /// The other nodes must now wait this many seconds longer for this node's reset.
+    ExtraWait(u32),
     /// Set the node's attribute to this code, or delete it.
     Publish(Option<String>),
 }
@@ -46,6 +49,7 @@ pub struct Check {
     /// A CIB that fails is tried again, because an update of the schema files can fix that.
     has_read_cib: bool,
     is_cleared: bool,
+    extra_wait_s: u32,
     outputs: VecDeque<Output>,
 }
 
@@ -58,6 +62,7 @@ impl Check {
             paused_until: Time::ZERO,
             has_read_cib: false,
             is_cleared: false,
+            extra_wait_s: 0,
             outputs: VecDeque::new(),
         }
     }
@@ -89,6 +94,12 @@ impl Check {
     }
 
     fn on_inspected(&mut self, now: Time, facts: Option<Facts>) {
+        if let Some(derived) = facts.as_ref().and_then(|it| it.derived) {
+            let seconds = derived.engine.extra_wait_s(derived.watchdog_s);
+            if std::mem::replace(&mut self.extra_wait_s, seconds) != seconds {
+                self.outputs.push_back(Output::ExtraWait(seconds));
+            }
+        }
         let flaw = facts.map_or(Some(Flaw::NoDevice), |facts| {
             let reads_cib = if self.has_read_cib { Some(true) } else { facts.reads_cib };
             self.has_read_cib = reads_cib == Some(true);
@@ -110,6 +121,15 @@ pub struct Facts {
     pub start: Option<Start>,
     pub device: std::io::Result<Option<Device>>,
     pub reads_cib: Option<bool>,
+    /// Also `None` for a timeout that the administrator has chosen.
+    pub derived: Option<Derived>,
+}
+
+/// A watchdog timeout that Quorate has derived. The engine may have started with another file since.
+#[derive(Clone, Copy)]
+pub struct Derived {
+    pub watchdog_s: u32,
+    pub engine: Timeouts,
 }
 
 impl Facts {
@@ -182,8 +202,12 @@ mod tests {
         let start =
             |node: &str, watches_pacemaker| Some(Start { node: node.into(), watches_pacemaker });
         let device = |timeout_s| Ok(Some(Device { timeout_s, stays_armed: false }));
-        let good =
-            || Facts { start: start("A", true), device: device(Some(5)), reads_cib: Some(true) };
+        let good = || Facts {
+            start: start("A", true),
+            device: device(Some(5)),
+            reads_cib: Some(true),
+            derived: None,
+        };
         for (facts, alone, with_disk) in [
             (good(), "", ""),
             (Facts { start: start("a.b", true), ..good() }, "name:a.b", "name:a.b"),
@@ -225,6 +249,7 @@ mod tests {
                 start: Some(Start { node: "a".into(), watches_pacemaker: true }),
                 device: Ok(Some(Device { timeout_s: Some(5), stays_armed: false })),
                 reads_cib: tries_cib.then_some(reads),
+                derived: None,
             };
             check.handle_input(now, Input::Inspected(Some(facts)));
             assert_eq!(
@@ -238,6 +263,22 @@ mod tests {
             if published == Some(None) {
                 check.handle_input(now, Input::Cleared);
             }
+        }
+    }
+
+    #[test]
+    fn the_extra_wait_follows_the_engine_and_stays_while_that_is_unknown() {
+        let mut check = Check::new("a");
+        for (token, announced) in
+            [(Some(3000), None), (Some(10_000), Some(30)), (None, None), (Some(3000), Some(0))]
+        {
+            let derived =
+                token.map(|it| Derived { watchdog_s: 10, engine: Timeouts::of_token(it) });
+            let facts = Facts { start: None, device: Ok(None), reads_cib: None, derived };
+            check.handle_input(Time::ZERO, Input::Inspected(Some(facts)));
+            let outputs = std::iter::from_fn(|| check.poll_output());
+            let waits = Vec::from_iter(outputs.filter(|it| matches!(it, Output::ExtraWait(_))));
+            assert_eq!(waits, Vec::from_iter(announced.map(Output::ExtraWait)), "{token:?}");
         }
     }
 

@@ -8,12 +8,17 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::time::Duration;
 
 use cib::fencing::sbd_flaw::{ATTRIBUTE, Flaw};
+use cib::fencing::watchdog::{DERIVED, SbdTimeout};
+use corosync_client::CsError;
+use corosync_client::cmap::Cmap;
+use corosync_conf::timeouts::Timeouts;
 use pacemaker_client::attrd::{Attrd, Update, Which};
 use pacemaker_client::sbd::running::{self, Device, Start};
 use qb::mainloop::now;
 use xml::Element;
 
-use super::sbd_check::{Check, Facts, Input, Output};
+use super::core;
+use super::sbd_check::{Check, Derived, Facts, Input, Output};
 use super::sbd_library::{self, Answer};
 
 pub(super) struct Configuration {
@@ -24,7 +29,7 @@ pub(super) struct Configuration {
 
 pub(super) struct SbdWatch {
     changes: Sender<Configuration>,
-    /// Each datagram is the code of a flaw, or empty.
+    /// Each datagram is the seconds of an extra wait, the code of a flaw, or empty.
     pub results: UnixDatagram,
 }
 
@@ -43,10 +48,14 @@ impl SbdWatch {
         let _ = self.changes.send(configuration);
     }
 
-    pub(super) fn next_result(&self) -> io::Result<Option<Flaw>> {
-        let mut code = [0; 512];
-        let length = self.results.recv(&mut code)?;
-        Ok((length > 0).then(|| Flaw::parse(&String::from_utf8_lossy(&code[..length]))))
+    pub(super) fn next_result(&self) -> io::Result<core::Input<'static>> {
+        let mut bytes = [0; 512];
+        let length = self.results.recv(&mut bytes)?;
+        let text = String::from_utf8_lossy(&bytes[..length]);
+        Ok(match text.parse() {
+            Ok(seconds) => core::Input::ExtraWait(seconds),
+            Err(_) => core::Input::SbdChecked((length > 0).then(|| Flaw::parse(&text))),
+        })
     }
 }
 
@@ -76,12 +85,18 @@ fn watch(node: &str, changes: &Receiver<Configuration>, results: &UnixDatagram) 
                             .as_mut()
                             .filter(|_| tries_cib)
                             .and_then(|it| it.reads(pid)),
+                        derived: derived(),
                     });
                     check.handle_input(now(), Input::Inspected(facts));
                 }
                 Output::Checked(flaw) => {
                     let code = flaw.as_ref().map(Flaw::code).unwrap_or_default();
                     if results.send(code.as_bytes()).is_err() {
+                        return;
+                    }
+                }
+                Output::ExtraWait(seconds) => {
+                    if results.send(seconds.to_string().as_bytes()).is_err() {
                         return;
                     }
                 }
@@ -93,6 +108,23 @@ fn watch(node: &str, changes: &Receiver<Configuration>, results: &UnixDatagram) 
             }
         }
     }
+}
+
+/// Pacemaker and sbd start together, and get their environment from the same file.
+fn derived() -> Option<Derived> {
+    let timeout = SbdTimeout::of_environment();
+    if !timeout.is_derived(std::env::var(DERIVED).ok().as_deref()) {
+        return None;
+    }
+    let (mut cmap, mut is_complete) = (Cmap::connect().ok()?, true);
+    let engine = Timeouts::of_engine(|key| match cmap.get(key) {
+        Ok(value) => value.to_text(),
+        Err(error) => {
+            is_complete &= error == CsError::NOT_EXIST;
+            None
+        }
+    });
+    is_complete.then_some(Derived { watchdog_s: timeout.seconds(), engine })
 }
 
 fn publish(value: Option<&str>) -> bool {

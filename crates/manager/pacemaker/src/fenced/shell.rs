@@ -535,8 +535,8 @@ impl Shell {
     // --- sbd ------------------------------------------------------------------------------------
 
     fn on_sbd(&mut self) {
-        while let Some(Ok(flaw)) = self.sbd_watch.as_ref().map(SbdWatch::next_result) {
-            self.input(Input::SbdChecked(flaw));
+        while let Some(Ok(result)) = self.sbd_watch.as_ref().map(SbdWatch::next_result) {
+            self.input(result);
         }
     }
 

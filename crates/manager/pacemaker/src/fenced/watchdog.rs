@@ -290,6 +290,30 @@ impl Core {
         self.send(None, self.hello());
     }
 
+    /// Announces that this node's token timeout has outgrown its watchdog timeout, or fits it again.
+    pub(super) fn on_extra_wait(&mut self, seconds: u32) {
+        match seconds {
+            0 => self.log(Priority::Notice, "sbd's watchdog timeout fits the token timeout again"),
+            _ => self.log(
+                Priority::Warning,
+                format!(
+                    "sbd's watchdog timeout is too short for the token timeout, so the other nodes \
+                     wait {seconds}s longer before this node counts as reset. To correct it, run \
+                     `quorate doctor --apply --token MS` with the token timeout"
+                ),
+            ),
+        }
+        self.incarnations.own_extra_wait_s = seconds;
+        self.send(None, self.hello());
+    }
+
+    /// The delay of a request on sbd's disks. A target that has also lost them resets itself when it
+    /// loses quorum, and the agent only waits for `msgwait`.
+    pub(super) fn disk_delay(&self, device: &Device, target: Option<&str>) -> Duration {
+        let target = target.filter(|_| DISK_AGENTS.contains(&device.agent.as_str()));
+        Duration::from_secs(target.map_or(0, |it| self.incarnations.extra_wait_s(it)).into())
+    }
+
     /// The failure of watchdog fencing, if the target's sbd has a flaw.
     pub(super) fn watchdog_refusal(&self, target: &str) -> Option<Outcome> {
         let flaw = self.incarnations.flaw_of(target).filter(|_| self.watchdog.guards(target))?;
@@ -311,8 +335,10 @@ impl Core {
 
     /// Waits for the watchdog timeout. `peer` is set if the target was asked to self-fence.
     pub(super) fn await_watchdog(&mut self, now: Now, id: &str, peer: Option<&str>) {
-        let (timeout, own) = (self.watchdog.timeout, self.own.clone());
+        let own = self.own.clone();
         let Some(op) = self.operations.get_mut(id) else { return };
+        let extra = Duration::from_secs(self.incarnations.extra_wait_s(&op.target).into());
+        let timeout = self.watchdog.timeout + extra;
         let text = format!(
             "Waiting {}s for {} to self-fence ({}) for client {} | id={id}",
             timeout.as_secs(),

@@ -4,6 +4,8 @@
 //!
 //! - `st_sbd`: whether sbd runs on the sender's node, and its timeout.
 //! - `st_sbd_flaw`: why that sbd would not reset the node. `<sbd_flaw>` says so for any node.
+//! - `st_sbd_extra`: the seconds that its reset needs beyond the configured wait. `<sbd_extra>` says
+//!   so for any node.
 //! - `st_life`: the sender's incarnation, a unique id of its process.
 //! - `st_heard`: the operation id of the last result that the requesting controller has read.
 //! - `st_struck_last`: the target lost power after it last rejoined.

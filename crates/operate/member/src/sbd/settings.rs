@@ -1,13 +1,11 @@
 //! The values that Quorate manages in sbd's settings file. No I/O.
 
-use cib::fencing::watchdog::{SbdTimeout, setting};
+use cib::fencing::watchdog::{DERIVED, SbdTimeout, setting};
 use pacemaker_client::sbd::arguments;
 use serde::{Deserialize, Serialize};
 
 /// The kernel module that provides the watchdog.
 const DRIVER: &str = "QUORATE_WATCHDOG_DRIVER";
-/// The last timeout that was derived from the token timeout. Any other is the administrator's.
-const DERIVED: &str = "QUORATE_DERIVED_TIMEOUT";
 const ACTION: &str = "SBD_TIMEOUT_ACTION";
 
 #[derive(Clone, PartialEq, Eq, Debug, Default, Serialize, Deserialize)]
@@ -58,7 +56,7 @@ impl Settings {
     pub fn read(file: &[u8]) -> Settings {
         let text = String::from_utf8_lossy(file);
         let value = |name| setting(&text, name).filter(|it| !it.is_empty());
-        let timeout_s = SbdTimeout::of_settings(&text).seconds();
+        let timeout = SbdTimeout::of_settings(&text);
         let option = |letter| arguments::value(&options(&text), letter);
         Settings {
             disks: cib::fencing::watchdog::disks(&text),
@@ -69,8 +67,8 @@ impl Settings {
                     .to_owned(),
                 driver: value(DRIVER).map(str::to_owned),
             },
-            timeout_s,
-            is_derived: value(DERIVED) == Some(&timeout_s.to_string()),
+            timeout_s: timeout.seconds(),
+            is_derived: timeout.is_derived(value(DERIVED)),
             crashdump_s: option('C').and_then(|it| it.parse().ok()).unwrap_or(0),
             ignores_pacemaker: value("SBD_PACEMAKER").and_then(base::value::parse_bool)
                 == Some(false),

@@ -1,7 +1,7 @@
 //! Boots and resets nodes, and starts their processes as systemd does.
 
 use base::Time;
-use corosync_conf::timeouts;
+use corosync_conf::timeouts::{self, Timeouts};
 use pacemaker::controld::core::Input as ControldInput;
 use pacemaker::pacemakerd::core::Input;
 use rand::RngExt;
@@ -155,7 +155,14 @@ impl Cluster {
             ));
         }
         if self.hosts[at].inspects_sbd() {
-            let facts = machine.sbd.as_ref().map(|it| it.facts(&self.hosts[at].name));
+            let engine = self.engine(at).map(|engine| {
+                let map = engine.map();
+                let is_listed =
+                    |at: &usize| map.get(&format!("nodelist.node.{at}.nodeid")).is_some();
+                Timeouts::of_map(map, (0..).take_while(is_listed).count())
+            });
+            let facts =
+                self.machines[at].sbd.as_ref().map(|it| it.facts(&self.hosts[at].name, engine));
             self.with_host(at, |host, env| host.on_sbd_inspected(env, facts));
         }
         let machine = &mut self.machines[at];

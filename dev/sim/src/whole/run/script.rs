@@ -20,6 +20,7 @@ impl Mix {
             fencing: Fencing::Power(500),
             no_quorum: NoQuorum::Stop,
             token_ms: 3000,
+            earlier_token_ms: None,
             links: 1,
             excludes: false,
             shutdown_lock: false,

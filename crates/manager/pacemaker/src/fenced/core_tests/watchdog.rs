@@ -79,6 +79,44 @@ fn a_flaw_that_a_peer_passes_on_during_the_wait_fails_the_fencing() {
 }
 
 #[test]
+fn the_extra_wait_of_the_target_delays_only_its_reset_by_sbd() {
+    for (agent, extra_s, is_delayed) in [
+        (None, &[300][..], true),
+        (None, &[300, 0], false),
+        (Some("fence_sbd"), &[300], true),
+        (Some("fence_ipmilan"), &[300], false),
+    ] {
+        let mut net = Net::new(3);
+        match agent {
+            Some(agent) => net.device(&ALL, "d", agent, ANY),
+            None => enable_watchdog(&mut net, 10, None),
+        }
+        extra_s.iter().for_each(|it| net.input("n1", Input::ExtraWait(*it)));
+        net.wait(1);
+        net.kill("n1");
+        net.wait(2);
+        net.fence(("n2", 1), 5, "reboot", "n1");
+        net.wait(299);
+        assert_eq!(net.answer(("n2", 1), 5).is_none(), is_delayed, "{agent:?} {extra_s:?}");
+        net.wait(20);
+        assert_eq!(net.answer(("n2", 1), 5).unwrap().1, "0/0", "{agent:?} {extra_s:?}");
+    }
+}
+
+#[test]
+fn an_extra_wait_is_passed_on_but_does_not_replace_what_the_node_has_said() {
+    let [mut gone, mut peer, mut late]: [PeerIncarnations; 3] = Default::default();
+    gone.own_extra_wait_s = 30;
+    peer.record("N1", &gone.hello(), |_| true);
+    assert!(peer.knows_flaws());
+    late.record("n2", &peer.hello(), |_| true);
+    assert_eq!((late.extra_wait_s("N1"), late.extra_wait_s("n2")), (30, 0));
+    late.record("n1", &PeerIncarnations::default().hello(), |_| true);
+    late.record("n2", &peer.hello(), |_| true);
+    assert_eq!(late.extra_wait_s("n1"), 0);
+}
+
+#[test]
 fn no_request_is_written_to_a_slot_that_sbd_does_not_read() {
     for (hosts, is_fenced) in [(ANY, false), ("pcmk_host_map='n1:other'", true)] {
         let mut net = Net::new(3);

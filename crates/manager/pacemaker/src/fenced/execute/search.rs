@@ -189,7 +189,8 @@ impl Core {
                     let target = search.target.as_deref();
                     let asked =
                         target.map(|target| (search.action.as_str(), target, search.relation));
-                    let mut element = query::describe(device, asked);
+                    let mut element =
+                        query::describe(device, asked, self.disk_delay(device, target));
                     if search.target.is_none() {
                         element.push(crate::execd::wire::params_to(&device.params));
                     }

@@ -32,6 +32,16 @@ fn a_lost_node_counts_as_fenced_after_the_wait() {
 }
 
 #[test]
+fn the_wait_fits_a_token_timeout_that_was_lengthened_by_hand() {
+    for fault in [Fault::PowerCut(0), alone(0)] {
+        let tokens = Mix { token_ms: 10_000, earlier_token_ms: Some(1000), ..Mix::plain(3) };
+        let mut run = Run::scripted(Mix { fencing: Fencing::Watchdog, ..tokens }, ());
+        run.inject(fault, seconds(200));
+        assert!(has_taken_over(&mut run, 90));
+    }
+}
+
+#[test]
 fn the_wait_starts_again_when_another_node_leaves() {
     let mut run =
         Run::scripted(Mix { fencing: Fencing::Watchdog, token_ms: 1000, ..Mix::plain(5) }, ());
