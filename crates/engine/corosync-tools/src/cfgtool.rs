@@ -66,8 +66,10 @@ enum Action {
     Shutdown { force: bool },
 }
 
-/// `check_reload` says why the file on this node must not be loaded.
-pub fn run(args: &[String], check_reload: fn() -> Result<(), String>) -> i32 {
+/// Says why the nodes must not load their files. It may also return a warning.
+pub type CheckReload = fn() -> Result<Option<String>, String>;
+
+pub fn run(args: &[String], check_reload: CheckReload) -> i32 {
     let program = args.first().map_or("corosync-cfgtool", String::as_str);
     let action = match read_args(program, args.get(1..).unwrap_or_default()) {
         Ok(action) => action,
@@ -82,14 +84,8 @@ pub fn run(args: &[String], check_reload: fn() -> Result<(), String>) -> i32 {
         Action::Kill(node) => print_out(&format!("Killing node {node}\n")),
         _ => {}
     }
-    if let Action::Reload { force: false } = action
-        && let Err(why) = check_reload()
-    {
-        print_error(format_args!("Could not reload configuration: {why}"));
-        return CsError::INVALID_PARAM.code();
-    }
     match Cfg::connect() {
-        Ok(mut cfg) => perform(action, &mut cfg),
+        Ok(mut cfg) => perform(action, &mut cfg, check_reload),
         Err(error) => {
             // These two actions print the error's name; the others print its number.
             let error = match action {
@@ -146,7 +142,16 @@ fn read_args(program: &str, args: &[String]) -> Result<Action, i32> {
     })
 }
 
-fn perform(action: Action, cfg: &mut Cfg) -> i32 {
+fn perform(action: Action, cfg: &mut Cfg, check_reload: CheckReload) -> i32 {
+    if let Action::Reload { force: false } = action {
+        match check_reload() {
+            Ok(warning) => warning.into_iter().for_each(print_error),
+            Err(why) => {
+                print_error(format_args!("Could not reload configuration: {why}"));
+                return CsError::INVALID_PARAM.code();
+            }
+        }
+    }
     match action {
         Action::Usage => 0,
         Action::Status { brief, old_layout } => status(cfg, brief, old_layout),

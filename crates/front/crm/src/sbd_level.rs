@@ -99,7 +99,7 @@ fn status(location: &CibLocation) -> Result<(), String> {
     );
     disks.sort();
     disks.dedup();
-    let mut reports = sbd::reports(&Question { disks: disks.clone(), watchdog: None })?;
+    let mut reports = sbd::reports(&Question { disks: disks.clone(), ..Question::default() })?;
     reports.sort_by(|a, b| a.0.cmp(&b.0));
     let mut text: String = reports.iter().map(|(node, it)| node_status(node, it, &disks)).collect();
     let cib = crate::live::read(location)?;

@@ -93,7 +93,7 @@ fn check_watchdog(host: &dyn Host, job: &Job) -> Result<(), Error> {
     }
     match host.answer(&Question::Sbd(sbd::Question::default())) {
         Answer::Sbd(report) if report.runs() => {
-            sbd::check_growth(&report.settings, &old, &new).map_err(Error::Refused)
+            sbd::check_growth(&report.settings, &old, &new).map_err(Error::refused)
         }
         _ => Ok(()),
     }

@@ -8,5 +8,5 @@ mod settings;
 
 pub use change::{Change, Edit, WantedHeader};
 pub use plan::{Disks, Plan, Reports, Request, check_growth, check_votes, is_too_short};
-pub use report::{Header, Question, Report, State, why_sbd_must_run};
+pub use report::{Header, Question, Reload, Report, State, TooShort, why_sbd_must_run};
 pub use settings::{Settings, Watchdog, with_node};

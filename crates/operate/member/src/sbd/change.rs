@@ -138,7 +138,7 @@ impl Edit {
 impl WantedHeader {
     pub(crate) fn question(&self) -> Question {
         let disks = [&self.disk].into_iter().chain(&self.other_disks).cloned().collect();
-        Question { disks, watchdog: None }
+        Question { disks, ..Question::default() }
     }
 
     /// What a node still lacks. An error does not end by itself.

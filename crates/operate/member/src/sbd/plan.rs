@@ -10,7 +10,7 @@ use status::problems::Votes;
 use xml::Element;
 
 use super::options;
-use super::report::{Header, Report, State, TimeoutsFields, why_sbd_must_run};
+use super::report::{Header, Report, State, TimeoutsFields, TooShort, why_sbd_must_run};
 use super::settings::Settings;
 
 /// sbd's limit.
@@ -158,18 +158,12 @@ pub fn is_too_short(reports: &Reports, derived: &Timeouts) -> bool {
 /// can lengthen the token timeout, and `add-witness` of release 0.4.0, pcs and an edit by hand do not
 /// change sbd. A timeout that the administrator has chosen is refused only if sbd would reset the node
 /// without any failure.
-pub fn check_growth(settings: &Settings, old: &Timeouts, new: &Timeouts) -> Result<(), String> {
+pub fn check_growth(settings: &Settings, old: &Timeouts, new: &Timeouts) -> Result<(), TooShort> {
     let timeout_s = settings.timeout_s;
     let breaks = |rule: fn(&Timeouts, u32) -> bool| rule(old, timeout_s) && !rule(new, timeout_s);
     let is_harmful = settings.is_derived && breaks(Timeouts::allows_watchdog)
         || settings.disks.is_empty() && breaks(Timeouts::is_trusted_by_sbd);
-    (!is_harmful).then_some(()).ok_or_else(|| {
-        format!(
-            "after this change, a new membership can take too long for sbd's watchdog timeout of \
-             {timeout_s} s. Run `crm sbd configure watchdog-timeout={}` first",
-            new.watchdog_s
-        )
-    })
+    (!is_harmful).then_some(()).ok_or(TooShort { timeout_s, needed_s: new.watchdog_s })
 }
 
 /// Watchdog-only fencing relies on the loss of quorum.

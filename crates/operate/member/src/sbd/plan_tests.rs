@@ -27,6 +27,7 @@ fn nodes(disks: &str, timeout_s: u32) -> Vec<(String, Report)> {
         has_all_votes: true,
         has_wrong_name: false,
         stays_armed: false,
+        reload: None,
     };
     vec![("m1".into(), report.clone()), ("m2".into(), report)]
 }
@@ -139,7 +140,7 @@ fn a_change_must_not_outgrow_a_derived_timeout() {
     let (old, derived) = (Timeouts::of_token(3000), nodes("", 10).remove(0).1.settings);
     assert_eq!(check_growth(&derived, &old, &Timeouts::of_token(3650)), Ok(()));
     for (new, advice) in [(Timeouts::of_token(4300), "=13`"), (old.with_witness(), "=21`")] {
-        assert!(check_growth(&derived, &old, &new).unwrap_err().contains(advice));
+        assert!(check_growth(&derived, &old, &new).unwrap_err().to_string().contains(advice));
     }
 }
 

@@ -11,6 +11,28 @@ pub struct Question {
     pub disks: Vec<String>,
     /// A device or a driver. By default, the one that sbd uses, or else a hardware watchdog.
     pub watchdog: Option<String>,
+    /// Whether to fill [`Report::reload`].
+    #[serde(default)]
+    pub about_reload: bool,
+}
+
+/// A watchdog timeout that does not fit a new `corosync.conf`.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize, thiserror::Error)]
+#[error(
+    "after this change, a new membership can take too long for sbd's watchdog timeout of \
+     {timeout_s} s. Run `crm sbd configure watchdog-timeout={needed_s}` first"
+)]
+pub struct TooShort {
+    pub timeout_s: u32,
+    pub needed_s: u32,
+}
+
+/// What it would mean for a node's sbd if its engine loaded its `corosync.conf` now.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub enum Reload {
+    Fits,
+    Harms(TooShort),
+    Unknown,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -61,6 +83,8 @@ pub struct Report {
     /// Whether its watchdog would fire after sbd has stopped.
     #[serde(default)]
     pub stays_armed: bool,
+    #[serde(default)]
+    pub reload: Option<Reload>,
 }
 
 impl Report {

@@ -66,8 +66,10 @@ fn plan(cluster: &mut Cluster, request: &Request, conf: &[u8]) -> Result<(Plan, 
         let policy = Values::without_rules(&cib).get(&NO_QUORUM_POLICY);
         check_votes(first.len(), votes, policy == NoQuorum::Ignore).map_err(Error::refused)?;
     }
-    let reports =
-        ask(cluster, Question { disks: disks.clone(), watchdog: request.watchdog.clone() })?;
+    let reports = ask(
+        cluster,
+        Question { disks: disks.clone(), watchdog: request.watchdog.clone(), about_reload: false },
+    )?;
     let plan =
         Plan::new(request, disks, &reports, &timeouts_of(conf)?, &cib).map_err(Error::refused)?;
     let has_race = reports.len() == 2 && votes.needed <= votes.expected / 2;
@@ -161,7 +163,8 @@ pub(crate) fn for_witness(cluster: &mut Cluster, conf: &[u8]) -> Result<Option<C
         return Ok(None);
     }
     let disks = Request::default().disks(&ask(cluster, Question::default())?).unwrap_or_default();
-    if !is_too_short(&ask(cluster, Question { disks, watchdog: None })?, &timeouts_of(conf)?) {
+    if !is_too_short(&ask(cluster, Question { disks, ..Question::default() })?, &timeouts_of(conf)?)
+    {
         return Ok(None);
     }
     plan(cluster, &Request::default(), conf).map(|(_, change)| Some(change))
@@ -187,7 +190,8 @@ pub fn purge(progress: Progress) -> Result<(), Error> {
 /// The plan for a host that is the only node of its cluster.
 fn plan_alone(request: &Request, conf: &[u8]) -> Result<(Plan, Report), Error> {
     let disks = request.disks(&[]).map_err(Error::refused)?;
-    let ask = |watchdog| local::report(&Question { disks: disks.clone(), watchdog });
+    let ask =
+        |watchdog| local::report(&Question { disks: disks.clone(), watchdog, about_reload: false });
     let mut report = ask(request.watchdog.clone());
     // As crmsh does.
     if report.watchdog.is_err() && request.watchdog.is_none() && report.state == State::Stopped {

@@ -94,6 +94,7 @@ pub(crate) fn report(question: &Question) -> Report {
         has_all_votes: admin::problems::votes().is_some_and(|it| it.total >= it.expected),
         has_wrong_name,
         stays_armed: stays_armed(),
+        reload: question.about_reload.then(super::reload::own_verdict),
         state,
         settings,
     }

@@ -241,6 +241,7 @@ impl Member {
                 && voter.map_or(cluster.setups[self.at].device.is_none(), |it| !it.lacks_vote()),
             has_wrong_name: false,
             stays_armed: false,
+            reload: None,
         }
     }
 }
