@@ -7,6 +7,7 @@
 
 mod change;
 pub(crate) mod local;
+mod pending;
 mod reload;
 pub(crate) mod restart;
 

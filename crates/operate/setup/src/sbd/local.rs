@@ -16,6 +16,7 @@ use pacemaker_client::sbd::{self, DiskTimeouts, PROGRAM, run, settings_path};
 use programs::wait;
 
 use super::UNIT;
+use super::pending::Pending;
 use crate::fence::host::{self, Host, IPMI_WATCHDOG, SOFTDOG, has_sbd_header};
 use crate::{machine, units};
 
@@ -94,7 +95,7 @@ pub(crate) fn report(question: &Question) -> Report {
         has_all_votes: admin::problems::votes().is_some_and(|it| it.total >= it.expected),
         has_wrong_name,
         stays_armed: stays_armed(),
-        reload: question.about_reload.then(super::reload::own_verdict),
+        reload: question.about_reload.then(|| Pending::read().verdict(&settings)),
         state,
         settings,
     }

@@ -4,51 +4,15 @@
 
 use std::time::Duration;
 
-use corosync_conf::machine::read_config;
-use corosync_conf::timeouts::Timeouts;
-use corosync_conf::{file, loaded};
-use member::sbd::{Question, Reload, TooShort, check_growth};
+use corosync_conf::file;
+use member::sbd::{Question, Reload, TooShort};
 use member::{Answer, Cluster};
 
+use super::pending::Pending;
 use super::{is_used, local};
 use crate::machine;
 
 const REPLY_TIMEOUT: Duration = Duration::from_secs(10);
-
-/// The values of the engine, and those of the file.
-enum Pending {
-    Change(Timeouts, Timeouts),
-    /// The engine will reject it.
-    InvalidFile,
-    Unknown,
-}
-
-impl Pending {
-    fn read() -> Pending {
-        match (doctor::keys_of_engine(), read_config(file::PATH.path())) {
-            (_, Err(_)) => Pending::InvalidFile,
-            (Err(_), _) => Pending::Unknown,
-            (Ok(old), Ok(new)) => {
-                Pending::Change(Timeouts::of_keys(&old), Timeouts::of_keys(&loaded::keys_of(&new)))
-            }
-        }
-    }
-
-    fn verdict(&self) -> Reload {
-        match self {
-            _ if pacemaker_client::sbd::pid().is_none() => Reload::Fits,
-            Pending::Change(old, new) => check_growth(&local::settings(), old, new)
-                .map_or_else(Reload::Harms, |()| Reload::Fits),
-            Pending::InvalidFile => Reload::Fits,
-            Pending::Unknown => Reload::Unknown,
-        }
-    }
-}
-
-/// What a reload would mean for this node's sbd.
-pub(super) fn own_verdict() -> Reload {
-    Pending::read().verdict()
-}
 
 /// The verdict of each other node of the ring. It is `None` if the node has not given one, as with
 /// Corosync or an earlier release.
@@ -73,7 +37,7 @@ pub(crate) fn check_reload() -> Result<Option<String>, String> {
         Pending::Change(old, new) if old != new => Some(new),
         _ => None,
     };
-    let mut verdicts = vec![(machine::node_name(), Some(pending.verdict()))];
+    let mut verdicts = vec![(machine::node_name(), Some(pending.verdict(&local::settings())))];
     if changed.is_some() || pacemaker_client::sbd::pid().is_some() {
         verdicts.extend(ask_others().unwrap_or_else(|_| vec![("the other nodes".into(), None)]));
     }
