@@ -95,7 +95,7 @@ pub(crate) fn report(question: &Question) -> Report {
         has_all_votes: admin::problems::votes().is_some_and(|it| it.total >= it.expected),
         has_wrong_name,
         stays_armed: stays_armed(),
-        reload: question.about_reload.then(|| Pending::read().verdict(&settings)),
+        reload: question.about_reload.then(|| Pending::read().verdict(used.and(Some(&settings)))),
         state,
         settings,
     }

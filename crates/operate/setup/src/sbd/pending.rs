@@ -24,10 +24,10 @@ impl Pending {
         }
     }
 
-    /// `settings` are those of this node's sbd.
-    pub(super) fn verdict(&self, settings: &Settings) -> Reload {
+    /// `settings` are those of this node's sbd, if it runs.
+    pub(super) fn verdict(&self, settings: Option<&Settings>) -> Reload {
+        let Some(settings) = settings else { return Reload::Fits };
         match self {
-            _ if pacemaker_client::sbd::pid().is_none() => Reload::Fits,
             Pending::Change(old, new) => {
                 check_growth(settings, old, new).map_or_else(Reload::Harms, |()| Reload::Fits)
             }

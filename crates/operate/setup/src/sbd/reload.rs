@@ -37,8 +37,9 @@ pub(crate) fn check_reload() -> Result<Option<String>, String> {
         Pending::Change(old, new) if old != new => Some(new),
         _ => None,
     };
-    let mut verdicts = vec![(machine::node_name(), Some(pending.verdict(&local::settings())))];
-    if changed.is_some() || pacemaker_client::sbd::pid().is_some() {
+    let settings = pacemaker_client::sbd::pid().map(|_| local::settings());
+    let mut verdicts = vec![(machine::node_name(), Some(pending.verdict(settings.as_ref())))];
+    if changed.is_some() || settings.is_some() {
         verdicts.extend(ask_others().unwrap_or_else(|_| vec![("the other nodes".into(), None)]));
     }
     refusal(&verdicts).map_or(Ok(()), Err)?;
