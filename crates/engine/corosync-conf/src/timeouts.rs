@@ -125,6 +125,12 @@ impl Timeouts {
         wait_s.saturating_sub(reset_wait_s(watchdog_s))
     }
 
+    /// How much later than [`rejoin_s`] the fencing of a node with these values may end.
+    pub fn extra_rejoin_s(&self, watchdog_s: u32) -> u32 {
+        let later_s = self.blocked_ms().div_ceil(1000).saturating_sub(watchdog_s);
+        later_s.saturating_add(self.extra_wait_s(watchdog_s))
+    }
+
     /// sbd distrusts a quorum that may wait for a witness longer than the watchdog timeout. Without
     /// disks, it then resets its node although nothing has failed.
     pub fn is_trusted_by_sbd(&self, watchdog_s: u32) -> bool {

@@ -5,7 +5,9 @@ use std::fs;
 use std::time::Duration;
 
 use base::paths::{SBD_CONFIGURED, SBD_FAILURE, SBD_RESTART_JOB, SBD_UNIT_ADDITION};
-use corosync_conf::{file, timeouts};
+use corosync_conf::file;
+use corosync_conf::text::Conf;
+use corosync_conf::timeouts::{self, Timeouts};
 use member::Error;
 use member::files::{FileTransaction, NewFile};
 use member::job::JobId;
@@ -121,11 +123,19 @@ pub(crate) fn files(text: &[u8], conf: &[u8]) -> Vec<NewFile> {
     ]
 }
 
+/// The least time from a boot to sbd's start. `conf` is the text of `corosync.conf`.
+fn start_delay_s(settings: &Settings, conf: &[u8]) -> u32 {
+    let conf = Conf::parse(conf).ok().filter(|_| settings.is_derived);
+    let extra_s = conf.map_or(0, |it| Timeouts::of_conf(&it).extra_rejoin_s(settings.timeout_s));
+    // A longer delay would exceed the unit's limit, and the cluster would not start.
+    timeouts::rejoin_s(settings.reset_s()).saturating_add(extra_s.min(START_TIMEOUT_S - 5))
+}
+
 /// `quorate cluster sbd-start`. Unlike `SBD_DELAY_START`, it does not delay an orderly restart.
 pub(crate) fn before_start() -> Result<(), Error> {
     let settings = local::settings();
     let uptime = rustix::time::clock_gettime(rustix::time::ClockId::Boottime).tv_sec;
-    let left_s = u64::from(timeouts::rejoin_s(settings.reset_s()));
+    let left_s = u64::from(start_delay_s(&settings, &file::read().unwrap_or_default()));
     let left_s = left_s.saturating_sub(uptime.unsigned_abs());
     if left_s > 0 && !SBD_CONFIGURED.path().exists() {
         println!("waiting {left_s} s, in case the other nodes are still fencing this one");
@@ -133,4 +143,20 @@ pub(crate) fn before_start() -> Result<(), Error> {
         std::thread::sleep(Duration::from_secs(left_s));
     }
     settings.watchdog.driver.as_deref().map_or(Ok(()), local::load).map_err(Error::Refused)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_start_also_waits_for_the_extra_wait_of_the_other_nodes() {
+        for (token, is_derived, delay_s) in
+            [(3000, true, 35), (10_000, true, 77), (10_000, false, 35), (60_000, true, 120)]
+        {
+            let settings = Settings { timeout_s: 10, is_derived, ..Settings::default() };
+            let conf = format!("totem {{\ntoken: {token}\n}}\n");
+            assert_eq!(start_delay_s(&settings, conf.as_bytes()), delay_s, "{token}");
+        }
+    }
 }

@@ -70,7 +70,11 @@ impl Cluster {
         self.log(format_args!("n{} boots", at + 1));
         let now = self.now();
         let delay = match self.setups[at].watchdog_s.filter(|_| now > FIRST_START) {
-            Some(watchdog_s) => seconds(timeouts::rejoin_s(watchdog_s)),
+            Some(watchdog_s) => {
+                let edited = self.mix.earlier_token_ms.map(|_| self.timeouts);
+                let extra_s = edited.map_or(0, |it| it.extra_rejoin_s(watchdog_s));
+                seconds(timeouts::rejoin_s(watchdog_s) + extra_s)
+            }
             None => millis(self.random.random_range(0..1500)),
         };
         (self.machines[at].power, self.machines[at].pacemaker_at) = (Power::On, now + delay);

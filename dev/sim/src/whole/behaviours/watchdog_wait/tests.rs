@@ -31,13 +31,30 @@ fn a_lost_node_counts_as_fenced_after_the_wait() {
     }
 }
 
+fn with_edited_token(fencing: Fencing) -> Run<()> {
+    let tokens = Mix { token_ms: 10_000, earlier_token_ms: Some(1000), ..Mix::plain(3) };
+    Run::scripted(Mix { fencing, ..tokens }, ())
+}
+
 #[test]
 fn the_wait_fits_a_token_timeout_that_was_lengthened_by_hand() {
     for fault in [Fault::PowerCut(0), alone(0)] {
-        let tokens = Mix { token_ms: 10_000, earlier_token_ms: Some(1000), ..Mix::plain(3) };
-        let mut run = Run::scripted(Mix { fencing: Fencing::Watchdog, ..tokens }, ());
+        let mut run = with_edited_token(Fencing::Watchdog);
         run.inject(fault, seconds(200));
         assert!(has_taken_over(&mut run, 90));
+    }
+}
+
+#[test]
+fn a_node_that_boots_during_the_longer_wait_is_not_reset_again() {
+    for fencing in [Fencing::Watchdog, Fencing::SbdDisk] {
+        let mut run = with_edited_token(fencing);
+        run.inject(Fault::PowerCut(0), seconds(1));
+        run.wait_for(|it| it.cluster.machines[0].is_on());
+        let first_start = run.cluster.machines[0].pacemaker_at;
+        run.run_for(seconds(150));
+        assert_eq!(run.cluster.found.violation, None);
+        assert_eq!(run.cluster.machines[0].pacemaker_at, first_start, "{fencing:?}");
     }
 }
 
