@@ -3,6 +3,7 @@
 
 mod completions;
 mod dev;
+mod help;
 mod own;
 mod pages;
 
@@ -69,12 +70,16 @@ fn main() {
     base::program::name_process(&name_of(&args[0]));
     if name_of(&args[0]) == "quorate" {
         match args.get(1).map(String::as_str) {
+            Some("help" | "--help" | "-h") if args.get(2).is_some_and(|it| it == "--all") => {
+                help::print(&help::all(&applets))
+            }
             // `quorate help COMMAND…` means `quorate COMMAND… --help`.
             Some("help") if args.len() > 2 => {
                 args.drain(..2);
                 args.push("--help".into());
             }
-            None | Some("--help" | "-h" | "help") => exit(usage(&applets)),
+            None | Some("--help" | "-h" | "help") => help::print(&help::first_screen()),
+            Some("--help-all") => help::print(&help::all(&applets)),
             Some("--version" | "-V") => {
                 println!("Quorate {}", env!("CARGO_PKG_VERSION"));
                 exit(0);
@@ -124,34 +129,10 @@ fn main() {
         None => {
             let near = base::spelling::nearest(&name, applets.iter().map(|applet| applet.name));
             let near = near.map(|near| format!(". Did you mean `{near}`?")).unwrap_or_default();
-            eprintln!("quorate: no command `{name}`; `quorate --help` lists the commands{near}");
+            eprintln!(
+                "quorate: no command `{name}`; `quorate --help-all` lists the commands{near}"
+            );
             exit(CrmExit::Usage.code());
         }
     }
 }
-
-fn usage(applets: &[Applet]) -> i32 {
-    println!("Usage: quorate COMMAND [ARGUMENTS]");
-    println!("       quorate COMMAND --help");
-    // First the commands that only Quorate has, then those that replace upstream's.
-    for (title, commands) in own::groups() {
-        println!("\n{title}:");
-        for command in commands {
-            println!("  {:<11} {}", command.get_name(), own::about(&command));
-        }
-    }
-    println!("\nCluster commands, also installed under their own names:");
-    let mut line = String::new();
-    for applet in applets.iter().filter(|applet| matches!(applet.dir, "sbin" | "bin")) {
-        if line.len() + applet.name.len() > LINE_WIDTH {
-            println!(" {line}");
-            line.clear();
-        }
-        line = format!("{line} {}", applet.name);
-    }
-    println!(" {line}");
-    CrmExit::Ok.code()
-}
-
-/// Line width of the command list in `--help`.
-const LINE_WIDTH: usize = 90;

@@ -1,4 +1,4 @@
-//! The commands that only Quorate has, in the order of `quorate --help`. Internal commands are
+//! The commands that only Quorate has, in the order of `quorate --help-all`. Internal commands are
 //! omitted.
 
 use cli::Command;

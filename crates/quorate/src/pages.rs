@@ -30,7 +30,7 @@ pub fn installed() -> Vec<(String, String)> {
 }
 
 fn quorate() -> String {
-    let usage = ["quorate COMMAND [ARGUMENTS]", "quorate COMMAND --help"];
+    let usage = ["quorate COMMAND [ARGUMENTS]", "quorate COMMAND --help", "quorate --help-all"];
     let mut page = Manual::new(
         "quorate",
         "the executable behind all commands and daemons of a cluster",
@@ -40,7 +40,7 @@ fn quorate() -> String {
     .text(
         "corosync, pacemakerd, crm, crm_mon and the cluster's other commands are links to this \
          executable. It also provides the commands below; each has a page quorate-COMMAND(8). \
-         crm and pcs work as they always did; quorate is for what only Quorate does.",
+         crm and pcs work too, with the differences in docs/compatibility.md.",
     );
     for (title, commands) in own::groups() {
         page = page.section(title);
@@ -217,8 +217,8 @@ mod tests {
     /// `QUORATE_RECORD=1` writes the file.
     #[test]
     fn the_list_of_commands_has_every_help_text() {
-        let mut text = "# Commands\n\n`crm` and `pcs` work as they always did. `quorate` is for what only Quorate \
-            does. This page has the output of `--help` for each of its commands; `man quorate-COMMAND` has the same.\n".to_owned();
+        let mut text = "# Commands\n\n`quorate` is for what only Quorate does; `crm` and `pcs` work too, with some \
+            [differences](compatibility.md). This page has the output of `--help` for each of its commands; `man quorate-COMMAND` has the same.\n".to_owned();
         let pages = installed();
         for (title, commands) in
             own::groups().into_iter().filter(|(title, _)| *title != "Development")

@@ -6,6 +6,9 @@ use std::os::unix::ffi::OsStrExt;
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::sync::LazyLock;
+
+use crate::paths::ROOT_VARIABLE;
 
 const RUNNING: &str = "/proc/self/exe";
 const DEFAULT: &str = "/usr/bin/quorate";
@@ -17,6 +20,8 @@ pub const MAIN: &str = "bin/quorate";
 pub const DAEMONS: [&str; 3] = ["sbin/corosync", "sbin/pacemakerd", "sbin/pacemaker-remoted"];
 /// The copy for upstream's commands, so that `killall /usr/sbin/crm_mon` reaches no daemon.
 pub const COMMANDS: &str = "libexec/quorate/quorate";
+/// The folder of the manual, below the prefix.
+pub const MANUAL: &str = "share/doc/quorate";
 
 /// A command that runs the applet `name`, in the release of this process.
 pub fn command(name: impl AsRef<OsStr>) -> Command {
@@ -44,6 +49,17 @@ pub fn rename_process(name: &str) {
 pub fn path() -> PathBuf {
     let link = fs::read_link(RUNNING).unwrap_or_else(|_| DEFAULT.into());
     main_file(replaced(&link).unwrap_or(&link))
+}
+
+/// The path of a page of the manual, such as `docs/fencing.md`, in this installation.
+pub fn manual(page: &str) -> String {
+    static FOLDER: LazyLock<String> = LazyLock::new(|| {
+        let own = path().ancestors().nth(2).map(|prefix| prefix.join(MANUAL));
+        // A host below `QUORATE_ROOT` imitates a standard installation.
+        let own = own.filter(|it| it.is_dir() && std::env::var_os(ROOT_VARIABLE).is_none());
+        own.unwrap_or_else(|| Path::new("/usr").join(MANUAL)).display().to_string()
+    });
+    format!("{}/{page}", *FOLDER)
 }
 
 /// [`MAIN`] in the installation that has this copy. Any other file stays as it is.

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::path::{Path, PathBuf};
 
 use base::Applet;
-use base::program::{COMMANDS, DAEMONS, MAIN};
+use base::program::{COMMANDS, DAEMONS, MAIN, MANUAL};
 
 use crate::prefix::Prefix;
 
@@ -70,7 +70,7 @@ pub fn contents(prefix: &Prefix, product: &Product) -> Vec<Entry> {
     }
     for &(path, text) in product.manual {
         let content = Content::File { text: Cow::Borrowed(text), is_executable: false };
-        all.push(Entry { path: prefix.path(&format!("share/doc/quorate/{path}")), content });
+        all.push(Entry { path: prefix.path(&format!("{MANUAL}/{path}")), content });
     }
     for &(path, text, is_executable) in SHARE {
         let text = if PREFIX_DEPENDENT.iter().any(|folder| path.starts_with(folder)) {

@@ -1,4 +1,4 @@
-//! Every command listed by `quorate --help` must support `--help` without side effects, and
+//! Every command listed by `quorate --help-all` must support `--help` without side effects, and
 //! must fail if its output cannot be written.
 
 use std::path::Path;
@@ -21,7 +21,7 @@ fn text(words: &[&str]) -> String {
     String::from_utf8(quorate(words).stdout).unwrap()
 }
 
-/// In `quorate --help`, our own commands have one line each; the others are listed several per line.
+/// In `quorate --help-all`, our own commands have one line each; the others are listed several per line.
 fn own_commands(listed: &str) -> Vec<&str> {
     listed
         .lines()
@@ -33,7 +33,7 @@ fn own_commands(listed: &str) -> Vec<&str> {
 
 #[test]
 fn every_command_of_our_own_has_help() {
-    let listed = text(&["--help"]);
+    let listed = text(&["--help-all"]);
     let names = own_commands(&listed);
     for name in ["demo", "install", "doctor", "explain", "docs"] {
         assert!(names.contains(&name), "{name} is not listed:\n{listed}");
@@ -104,7 +104,7 @@ fn no_command_succeeds_or_panics_on_a_full_disk() {
     let instance = "vrrp_instance V {\n interface eth0\n virtual_router_id 1\n priority 100\n \
                     virtual_ipaddress {\n 192.0.2.1/24\n }\n}\n";
     std::fs::write(&conf, instance).unwrap();
-    let (listed, applets) = (text(&["--help"]), text(&["--list-applets"]));
+    let (listed, applets) = (text(&["--help-all"]), text(&["--list-applets"]));
     let applets = applets.lines().map(|line| line.split_once('\t').unwrap().1);
     let helps = applets.chain(own_commands(&listed)).map(|name| {
         let option = if name.starts_with("corosync") { "-h" } else { "--help" };
