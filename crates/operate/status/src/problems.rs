@@ -245,6 +245,7 @@ impl Problem {
             ("Advice", Some(self.help.clone())),
             ("Command", self.command.clone()),
             ("To silence", self.kind.is_hint().then(|| rules::silencing_command(self))),
+            ("Manual", Some(base::program::manual(&self.kind.manual()))),
         ];
         lines.into_iter().filter_map(|(label, text)| Some((label, text?))).collect()
     }

@@ -89,6 +89,10 @@ pub fn advice(problem: &Problem) -> Markup {
     }
 }
 
+fn manual(problem: &Problem) -> Markup {
+    html! { code.path { (base::program::manual(&problem.manual)) } }
+}
+
 /// The block for the worst problem.
 pub fn block(context: Context<'_>, problem: &Problem, changes: &[Change], port: u16) -> Markup {
     let resource = match &problem.typed.1 {
@@ -116,6 +120,7 @@ pub fn block(context: Context<'_>, problem: &Problem, changes: &[Change], port: 
     let suspect = resource.and_then(|resource| suspect(resource, changes));
     rows.extend(suspect.map(|(change, failed)| ("Last change", suspect_text(change, failed))));
     rows.extend(problem.command.as_ref().map(|command| ("Command", html! { code { (command) } })));
+    rows.extend([("Level", html! { (problem.level.word()) }), ("Manual", manual(problem))]);
     html! {
         section.headline.(if is_outage(problem) { "bad" } else { "warn" }) {
             h1 { span.unseen { "Problem: " } (sentence(&context.model.status.headline)) }
@@ -219,8 +224,9 @@ pub fn list(context: Context<'_>, problems: &[Problem]) -> Markup {
                             }
                             @if let Some(says) = &problem.says { " " (quote(says)) }
                             " " (sentence(&problem.help))
+                            " " small.soft { "Manual: " (manual(problem)) }
                         }
-                        small.soft { @if let Some(since) = problem.since { "for " (context.elapsed(since)) } }
+                        small.soft { (problem.level.word()) @if let Some(since) = problem.since { ", for " (context.elapsed(since)) } }
                     }
                 }
             }

@@ -148,6 +148,7 @@ pub fn problem(problem: &problems::Problem, secrets: &Secrets) -> Problem {
         now: problem.now.as_deref().map(|text| secrets.redact(text)),
         help: problem.help.clone(),
         command: problem.command.clone(),
+        manual: problem.kind.manual(),
         away: problem.unavailable.clone(),
         service: problem.service.clone(),
         services_down: problem.down().to_vec(),

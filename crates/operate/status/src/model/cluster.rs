@@ -139,6 +139,8 @@ pub struct Problem {
     /// What the administrator can do.
     pub help: String,
     pub command: Option<String>,
+    /// The page or entry of the manual that says what to do, such as `docs/node-lost.md`.
+    pub manual: String,
     /// The resources that are unavailable because of it.
     pub away: Vec<String>,
     /// The service that `subject` is, or is a part of.

@@ -32,8 +32,8 @@ impl Level {
     }
 }
 
-/// How a checker labels a result, where the problem list shows the [`Level`]. The worst sorts last.
-/// Nodes exchange the names of the variants.
+/// Whether a check has passed, which decides on a checker's exit status. How urgent a problem is, is
+/// its [`Level`]. The worst sorts last. Nodes exchange the names of the variants.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Severity {
     /// The check passed.
@@ -248,6 +248,28 @@ impl Kind {
     /// headline nor the level of the status, and causes no alert.
     pub fn is_hint(self) -> bool {
         (Kind::QuorumIgnored..=Kind::UnknownNode).contains(&self)
+    }
+
+    /// Whether the problem list can have it, as opposed to the checks of a change or a host.
+    pub fn is_listed(self) -> bool {
+        self <= Kind::UnknownNode
+    }
+
+    /// The page or entry of the manual that says what to do.
+    pub fn manual(self) -> String {
+        match self {
+            Kind::ResourceStopped
+            | Kind::ResourceBlocked
+            | Kind::ResourceFailed
+            | Kind::ActionRepeats => "docs/service-down.md".into(),
+            Kind::NodeLost | Kind::NodeOffline => "docs/node-lost.md".into(),
+            Kind::NoQuorum => "docs/no-quorum.md".into(),
+            Kind::PlannedWorkStuck => "docs/job-stuck.md".into(),
+            Kind::NotReady | Kind::Readiness => "docs/node-not-ready.md".into(),
+            Kind::RestartPending => "docs/update.md".into(),
+            _ if self.is_listed() => format!("docs/problems.md#{}", self.word()),
+            _ => "docs/troubleshooting.md".into(),
+        }
     }
 
     /// Whether an administrator set this state on purpose.

@@ -73,7 +73,7 @@ impl Finding<'_> {
                     format!("The cluster does not run on {}.", node.unwrap_or("this node")))
                     .help("Check on another node whether the services run there. Then start the \
                            cluster on this node. If it stops again, quorate doctor looks for the cause.")
-                    .command("crm cluster start", None)
+                    .command("quorate cluster start", None)
             }
             Finding::NoQuorumProvider { node } => {
                 row(Act, Kind::ClusterDown, node.map_or_else(cluster, on),
