@@ -50,6 +50,12 @@ pub fn all(facts: &Facts) -> Vec<Problem> {
     .flat_map(|check| check(facts))
     .collect();
     found.extend(problems::check(facts, &found));
+    let is_live = facts.cluster.as_ref().is_some_and(|it| it.is_live);
+    // Otherwise nothing runs here, so a failed check is more than a risk.
+    if facts.engine.is_some() || facts.engine_access_denied || !facts.problems.is_empty() || is_live
+    {
+        crate::scale::apply(&mut found, &facts.problems);
+    }
     found
 }
 

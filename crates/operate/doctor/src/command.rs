@@ -2,7 +2,7 @@
 
 use crate::apply::{self, Nodes};
 use crate::facts::Facts;
-use crate::finding::{self, Kind, Problem, Severity};
+use crate::finding::{self, Problem, Severity};
 use crate::probe::Probe;
 use crate::report::{self, Report};
 use crate::token::{self, Advice, Measurements};
@@ -21,8 +21,9 @@ pub fn command() -> Command {
         .before_help(
             "\
 Finds common causes of cluster failures and suggests fixes. Checks corosync.conf, name resolution,
-interfaces, the key, votes, the clock, the ring and fencing, and lists the problems of a running
-cluster. All nodes check again whether they could take over. Changes nothing without --apply.
+interfaces, the key, votes, the clock, the ring and fencing, and lists the cluster's problems with
+the levels of `quorate status`: act, wait and watch. All nodes check again whether they could take
+over. Changes nothing without --apply.
 
 The token timeout decides how soon a failed node is detected. The doctor compares it with the
 longest delay that the engine has measured, and recommends four times that delay, at least 1000 ms,
@@ -48,8 +49,8 @@ that the ring's own port is tested.",
             cli::json(),
         ])
         .after_help(
-            "Exit status: 0 no problems (warnings are possible), 1 problems found or --apply failed, 64 invalid\n\
-             command line, 71 socket error, 77 --apply without root.",
+            "Exit status: 0 this node passes its checks (`quorate status` has an exit status for the cluster),\n\
+             1 a check or --apply has failed, 64 invalid command line, 71 socket error, 77 --apply without root.",
         )
 }
 
@@ -183,7 +184,7 @@ fn examine(parsed: &Parsed, nodes: &mut dyn Nodes, others: OtherNodes) -> i32 {
         let token = measurements.map(|measurements| token_json(&measurements, &facts, None));
         println!("{}", base::json::pretty(&finding::json(&facts.node, &findings, token)));
     } else {
-        print!("{}", finding::text(&findings, args.verbose));
+        print!("{}", finding::with_levels(&findings, args.verbose));
     }
     exit_status(&findings)
 }
@@ -200,20 +201,19 @@ pub(crate) fn add_problems(facts: &mut Facts, afresh: Option<Scope>) {
             facts.problems = problems::with_node_losses(&view);
             facts.fence_history = view.live.and_then(|it| it.fencing.ok()).unwrap_or_default();
         }
-    } else if facts.engine.is_some() {
+    } else if !facts.engine_access_denied
+        && qb::access::advice().is_none()
+        // With `--config`, a host that runs no cluster only checks a file.
+        && (facts.engine.is_some() || *facts.config_path == *base::paths::COROSYNC_CONF)
+    {
         facts.problems = problems::without_pacemaker();
-        facts.problems.retain(|it| it.kind.is_sickness() || it.kind == Kind::WitnessLost);
     }
 }
 
 fn report_all(args: &Args, mut own: Report, others: OtherNodes) -> i32 {
     let mut reports = others().unwrap_or_else(|why| {
         let what = format!("the other nodes were not checked: {why}");
-        own.findings.push(Problem::error(
-            Kind::NodeUnchecked,
-            what,
-            "run `quorate doctor` on each node",
-        ));
+        own.findings.push(report::not_checked(what, "run `quorate doctor` on each node"));
         Vec::new()
     });
     reports.insert(0, own);

@@ -6,6 +6,7 @@
 //! * [`probe`] exchanges [`packet`]s with `quorate doctor` on other nodes. [`session`] is its state
 //!   machine.
 //! * [`checks`] turns the facts into [`finding`]s, without any I/O.
+//! * `scale` gives them the levels of the problem list.
 //! * [`token`] chooses a token timeout from the engine's measurements, and [`apply`] sets it.
 //! * [`problems`] reads the problem list of the running cluster.
 
@@ -23,6 +24,7 @@ mod probe;
 mod recorded_tests;
 mod replaced_engine;
 pub mod report;
+mod scale;
 pub mod session;
 mod sys;
 pub mod token;

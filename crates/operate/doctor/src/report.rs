@@ -4,7 +4,7 @@ use base::text::escape_lines;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use crate::finding::{self, Kind, Problem, Severity};
+use crate::finding::{self, Kind, Level, Problem, Severity};
 
 /// A result as nodes exchange it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -13,17 +13,32 @@ pub struct Sent {
     check: String,
     what: String,
     advice: String,
+    /// The words of the kind and of the [`Level`]. Releases up to 0.4.0 send neither.
+    #[serde(default)]
+    kind: String,
+    #[serde(default)]
+    urgency: String,
 }
 
 impl From<Problem> for Sent {
     fn from(it: Problem) -> Sent {
-        Sent { level: it.severity, check: it.check.into(), what: it.text, advice: it.help }
+        let (kind, urgency) = (it.kind.word().into(), it.level.word().into());
+        Sent {
+            level: it.severity,
+            check: it.check.into(),
+            what: it.text,
+            advice: it.help,
+            kind,
+            urgency,
+        }
     }
 }
 
 impl From<Sent> for Problem {
-    fn from(Sent { level, check, what, advice }: Sent) -> Problem {
-        Problem { check: check.into(), help: advice, ..Problem::new(level, Kind::Unknown, what) }
+    fn from(Sent { level, check, what, advice, kind, urgency }: Sent) -> Problem {
+        let problem = Problem::new(level, Kind::parse(&kind).unwrap_or(Kind::Unknown), what);
+        let level = Level::parse(&urgency).unwrap_or(Level::Watch);
+        Problem { check: check.into(), help: advice, level, ..problem }
     }
 }
 
@@ -37,8 +52,7 @@ impl Report {
     /// A node that could not be checked does not count as healthy.
     pub fn unchecked(node: &str, why: impl std::fmt::Display) -> Report {
         let advice = format!("run `quorate doctor` on {node}");
-        let finding =
-            Problem::error(Kind::NodeUnchecked, format!("{node} was not checked: {why}"), advice);
+        let finding = not_checked(format!("{node} was not checked: {why}"), advice);
         Report { node: node.to_owned(), findings: vec![finding] }
     }
 
@@ -47,8 +61,13 @@ impl Report {
     }
 
     pub fn text(&self, verbose: bool) -> String {
-        escape_lines(&finding::text(&self.findings, verbose)).to_string()
+        escape_lines(&finding::with_levels(&self.findings, verbose)).to_string()
     }
+}
+
+/// It fails the doctor, but says nothing about the services.
+pub(crate) fn not_checked(what: String, advice: impl Into<String>) -> Problem {
+    Problem { level: Level::Watch, ..Problem::error(Kind::NodeUnchecked, what, advice) }
 }
 
 pub(crate) fn text(reports: &[Report], verbose: bool) -> String {

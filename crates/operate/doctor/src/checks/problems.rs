@@ -1,18 +1,14 @@
-//! Reports the running cluster's problem list. Scripts use the exit status to judge the host, so no
-//! entry is more than a warning, except that this host cannot save the CIB.
+//! Reports the cluster's problem list. Scripts use the exit status to judge the host, so no entry
+//! fails a check, except that this host cannot save the CIB.
 
 use base::text::escape_line;
 use status::problems::{Kind, Problem, Severity, Subject};
 
 use crate::facts::Facts;
 
-/// The entries that add something to the `earlier` results. One of those without a subject covers
-/// its whole kind.
+/// The entries that add something to the `earlier` results.
 pub(super) fn check(facts: &Facts, earlier: &[Problem]) -> Vec<Problem> {
-    let is_new = |new: &&Problem| {
-        let mut alike = earlier.iter().filter(|it| it.kind == new.kind);
-        !alike.any(|it| it.subject == new.subject || it.subject == Subject::Cluster)
-    };
+    let is_new = |new: &&Problem| !earlier.iter().any(|it| crate::scale::covers(it, new));
     let own = Subject::Node(facts.node.clone());
     let grade = |problem: &Problem| match problem.kind {
         Kind::CibNotSaved if problem.subject == own => {
@@ -23,11 +19,12 @@ pub(super) fn check(facts: &Facts, earlier: &[Problem]) -> Vec<Problem> {
     facts.problems.iter().filter(is_new).map(grade).map(in_two_lines).collect()
 }
 
-/// Moves the reason into the text, and the command into the advice. A note gets no advice.
+/// Moves the reason into the text, and the command into the advice.
 pub(super) fn in_two_lines(mut problem: Problem) -> Problem {
     problem.text.extend(problem.reason.take().map(|text| format!(" Reason: \"{text}\"")));
     problem.help.extend(problem.command.take().map(|command| format!(" ({command})")));
-    let help = if problem.severity > Severity::Note { problem.help.as_str() } else { "" };
+    let has_advice = problem.severity > Severity::Note || problem.kind.is_listed();
+    let help = if has_advice { problem.help.as_str() } else { "" };
     Problem { text: escape_line(&problem.text).into(), help: escape_line(help).into(), ..problem }
 }
 

@@ -71,7 +71,7 @@ pub(super) fn check(facts: &Facts) -> Vec<Problem> {
             Kind::NoQuorum,
             "this partition has no quorum",
             "check on another node whether the services run there; then start the missing nodes or \
-             repair the network. To go on without them, see troubleshooting.md",
+             repair the network. To go on without them, see docs/no-quorum.md",
         ));
     }
     found
