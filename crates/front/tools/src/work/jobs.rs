@@ -5,7 +5,7 @@ use base::text::escape_line;
 use cli::{Command, Parsed, flag, operand};
 use member::published::{Ended, Published};
 use plans::comparison::Reader;
-use plans::jobs::{Cancellation, Step};
+use plans::jobs::{Cancellation, Step, turns};
 use plans::{ClusterSnapshot, Summary, refusal};
 use status::incident::span;
 use status::jobs::turn::Turn;
@@ -129,6 +129,9 @@ fn show_cancel(
     let summary = checked(&snapshot, &step, parsed.has("force"))?;
     console.section("Changes", [change]);
     summary.iter().for_each(|it| console.summary(it));
+    if let (Turn::NAME, Ok(Some(turn))) = (job.id.as_str(), Turn::of(&snapshot.cib)) {
+        console.line(&turns::prospect(&snapshot, &turn.node, turn.keeps_standby));
+    }
     Ok(())
 }
 
@@ -176,7 +179,7 @@ fn cancel(
             watch.update()?;
             continue;
         }
-        console.line(&result);
+        result.lines().for_each(|line| console.line(line));
         let followed = console.follow(&reader, &mut watch, limit);
         return console.conclude(&reader, followed);
     }

@@ -22,7 +22,7 @@ pub fn command() -> Command {
         .args([
             operands("COMMAND", "the program and its arguments, after --").last(true),
             flag("reboot", ' ', "then reboot; the cluster ends the turn when the node is back"),
-            flag("release", ' ', "only end the turn of the node that has it").conflicts_with_all(["COMMAND", "reboot"]),
+            flag("release", ' ', "only end the turn of the node that has it; that node stays in standby").conflicts_with_all(["COMMAND", "reboot"]),
         ])
         .args(turn::waiting_options())
         .arg(super::plan_option())

@@ -10,8 +10,8 @@ use plans::comparison::Reader;
 use plans::jobs::turns::{self, Answer, DecidingHost, Request};
 use plans::jobs::{Step, Watch};
 use plans::{ClusterSnapshot, ErrorKind, Host, Local, Op, Prediction, Summary, refusal};
-use status::jobs::Job;
 use status::jobs::turn::{Holder, Stage, Turn};
+use status::jobs::{Job, Unreadable};
 use status::model::NodeKind;
 use status::readiness::Readiness;
 use xml::Element;
@@ -346,6 +346,7 @@ impl Work {
             true => format!("{node} has finished, and stays in its earlier standby. To end that: crm node online {node}"),
             false => format!("{node} is back."),
         });
+        self.console.line(&turns::prospect(&self.watch.snapshot, &node, true));
         Ok(())
     }
 
@@ -359,6 +360,7 @@ impl Work {
                 Ok(None) => "No node has the turn.".into(),
                 Err(_) => "The unreadable turn would end.".into(),
             });
+            self.say_prospect(&Turn::of(&self.watch.snapshot.cib));
             return Ok(());
         }
         let mut turn = Ok(None);
@@ -368,16 +370,29 @@ impl Work {
             Turn::remove(&mut cib);
             Ok(Then::Write(cib))
         })?;
-        self.console.line(&match turn {
-            Ok(Some(Turn { node, .. })) => format!(
+        self.console.line(&match &turn {
+            Ok(Some(Turn { node, .. })) if self.is_in_standby(node) => format!(
                 "The turn of {node} is released. `quorate undrain {node}` ends its standby."
             ),
+            Ok(Some(Turn { node, .. })) => format!("The turn of {node} is released."),
             Ok(None) => "No node has the turn.".into(),
             Err(_) => {
                 "The turn is released. `quorate status` shows if a node is in standby.".into()
             }
         });
+        self.say_prospect(&turn);
         Ok(())
+    }
+
+    fn is_in_standby(&self, node: &str) -> bool {
+        self.watch.snapshot.model.node(node).is_some_and(|it| it.standby)
+    }
+
+    /// For a release, which leaves the standby as it is.
+    fn say_prospect(&self, turn: &Result<Option<Turn>, Unreadable>) {
+        if let Ok(Some(turn)) = turn {
+            self.console.line(&turns::prospect(&self.watch.snapshot, &turn.node, true));
+        }
     }
 }
 

@@ -57,7 +57,8 @@ impl Cancellation {
             (Turn::NAME, Ok(Some(turn)), ..) => {
                 let step = Step::Change(Vec::new(), turns::cancel(&turn, snapshot, is_forced)?);
                 let standby = if turn.keeps_standby { "" } else { ", and so has its standby" };
-                done(step, &format!("The turn of {} has ended{standby}.", turn.node))
+                let prospect = turns::prospect(snapshot, &turn.node, turn.keeps_standby);
+                done(step, &format!("The turn of {} has ended{standby}.\n{prospect}", turn.node))
             }
             (Trial::NAME, _, Ok(Some(trial)), _) if !trial.is_committed() => {
                 done(trial.cancel(snapshot), NOT_MADE)

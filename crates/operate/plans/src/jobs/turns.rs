@@ -16,7 +16,7 @@ mod taking;
 mod tests;
 
 pub use deciding_host::{DecidingHost, this_process};
-pub use ending::{cancel, report, undrain};
+pub use ending::{cancel, prospect, report, undrain};
 pub use for_job::{drain_for_job, end_for_job, removal_obstacle, take_for_job};
 pub use forced::{can_drain_by_force, drain_by_force, unmanaged_on};
 pub use need::{Obstacle, TurnRefusal, is_online, obstacle, unready, warnings};

@@ -52,6 +52,23 @@ pub fn undrain(snapshot: &ClusterSnapshot, node: &str, is_forced: bool) -> Resul
     standby::ended_with(snapshot, &turn.at(Stage::Returning, snapshot.now))
 }
 
+/// Says whether the node runs services after its turn. Each way of ending a turn prints this.
+pub fn prospect(snapshot: &ClusterSnapshot, node: &str, keeps_standby: bool) -> String {
+    let is_online = super::is_online(snapshot, node);
+    let is_frozen = snapshot.model.status.maintenance
+        || snapshot.model.node(node).is_some_and(|it| it.maintenance);
+    match (keeps_standby && standby::is_on(snapshot, node), is_online) {
+        (true, _) => format!("{node} stays in standby, and will run no services."),
+        (false, false) => {
+            format!("{node} is offline, and will run services as soon as it is back.")
+        }
+        (false, true) if is_frozen => {
+            format!("{node} will run services when the maintenance mode ends.")
+        }
+        (false, true) => format!("{node} will run services again."),
+    }
+}
+
 /// The CIB without the turn, and without the standby that it has set.
 pub fn cancel(turn: &Turn, snapshot: &ClusterSnapshot, is_forced: bool) -> Result<Element> {
     require_no_work(turn, snapshot, is_forced)?;
