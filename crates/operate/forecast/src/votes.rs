@@ -92,6 +92,16 @@ impl Voters {
         self.members.iter().find(|it| it.name == node).map(|it| it.votes)
     }
 
+    /// The configured nodes that are not in the ring.
+    pub fn absent(&self) -> &[String] {
+        &self.absent
+    }
+
+    /// Whether `wait_for_all` withholds quorum until the absent nodes have joined.
+    pub fn wait_for_all_nodes(&self) -> bool {
+        self.options.waits_for_all && !self.votes.quorate
+    }
+
     pub fn has_witness(&self) -> bool {
         self.witness.is_some()
     }

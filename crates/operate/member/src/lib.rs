@@ -22,6 +22,7 @@ mod question;
 mod rehearsal;
 pub mod sbd;
 pub mod service;
+pub mod start;
 pub mod stop;
 mod stop_warnings;
 mod watch;

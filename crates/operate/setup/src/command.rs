@@ -15,6 +15,7 @@ use crate::plan::Plan;
 use crate::reaction::with_failures;
 use crate::remove::Progress;
 use crate::rotate::{self, Ring};
+use crate::start::{self, Start};
 use crate::stop::Stop;
 use crate::witness::{self, Change};
 use crate::{
@@ -82,6 +83,12 @@ pub(crate) fn command() -> Command {
                 "confirm that they are powered off, although the cluster could not fence them; stop running ones even if a service needs them",
             ),
         ]),
+        cli::command("start", "start the cluster on this node, and on those that ssh reaches")
+            .before_help(
+                "It prints the command for the other nodes. After a stop of the whole cluster, the services start\n\
+                 when all nodes are there, so that none is fenced for being late.",
+            )
+            .arg(flag("force", 'f', "start the services without the missing nodes; the cluster fences those")),
         cli::command("stop", "stop all services, and then the cluster on all nodes").args([
             flag("force", 'f', "stop despite a job in progress, or a lost node that is not fenced"),
             yes(),
@@ -122,13 +129,15 @@ pub(crate) fn command() -> Command {
         // systemd units run these. `door` is the join server.
         cli::command("member", "").hide(true),
         cli::command("remove-on-request", "").hide(true).arg(operand("NODE", "").required(true)),
+        cli::command(start::local::SUBCOMMAND, "").hide(true).arg(flag("force", 'f', "")),
+        cli::command(start::local::WAITING_SUBCOMMAND, "").hide(true),
         cli::command("examine", "").hide(true),
         cli::command("door", "").hide(true),
         cli::command("qdevice-condition", "").hide(true),
         cli::command("sbd-start", "").hide(true),
         cli::command("sbd-restart", "").hide(true).arg(operand("SETTINGS", "").required(true)),
     ];
-    cli::command("cluster", "create a cluster, and add or remove nodes")
+    cli::command("cluster", "create, start or stop a cluster, and add or remove nodes")
         .before_help("Hosts join over TLS on TCP port 5405; ssh is not needed.")
         .subcommand_required(true)
         .arg_required_else_help(true)
@@ -267,6 +276,7 @@ fn planner(command: &str) -> Option<Planner> {
         "join" => plan_join,
         "leave" => plan_leave,
         "remove" => |args| remove::plan_removal(&args.words, args.force, &print_removal),
+        "start" => |args| Ok(Start::check(args.force.into())?.plan()),
         "stop" => |args| Ok(check_stop(args)?.plan()),
         "rename" => |args| rename::plan(args.first()),
         "rotate-key" => |_| rotate::plan().map(|(plan, ring)| plan.and(key_effects(ring).lines())),
@@ -337,6 +347,9 @@ fn perform(args: &Args) -> Result<(), Error> {
             );
             Ok(())
         }
+        "start" => Start::check(args.force.into())?.perform(&print_line),
+        start::local::SUBCOMMAND => start::local::start(args.force.into()),
+        start::local::WAITING_SUBCOMMAND => start::local::start_when_complete(),
         "stop" => stop_cluster(args),
         "examine" => crate::health::examine(),
         "rotate-key" => rotate_key(args),
@@ -387,7 +400,7 @@ fn stop_cluster(args: &Args) -> Result<(), Error> {
     stop.warnings().iter().for_each(|it| eprintln!("quorate cluster: warning: {it}"));
     println!("stopping {}", names(&stop.running).unwrap_or_default());
     stop.perform()?;
-    println!("The cluster has stopped. To start it, run `crm cluster start` on each node.");
+    println!("The cluster has stopped. To start it, run `quorate cluster start`.");
     Ok(())
 }
 

@@ -41,6 +41,7 @@ pub mod remove;
 pub mod rename;
 mod rotate;
 pub mod sbd;
+mod start;
 pub mod stop;
 mod token;
 mod unfinished;

@@ -20,9 +20,8 @@ use programs::wait;
 use crate::machine::TOOL;
 use crate::plan::Plan;
 use crate::reaction::Reaction;
-use crate::units;
+use crate::units::{self, COROSYNC};
 
-const COROSYNC: &str = "corosync.service";
 const REPLY_TIMEOUT: Duration = Duration::from_secs(60);
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// A job may outlast its command by a few steps, as after `quorate cluster leave`.

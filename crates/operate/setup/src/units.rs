@@ -8,6 +8,8 @@ use programs::Program;
 
 /// Longer than systemd's limit for stopping Pacemaker.
 const TIMEOUT: Duration = Duration::from_secs(3600);
+pub(crate) const COROSYNC: &str = "corosync.service";
+pub(crate) const PACEMAKER: &str = "pacemaker.service";
 /// The node service.
 pub(crate) const MEMBER: &str = "quorate-member.service";
 /// The join server.
@@ -15,7 +17,7 @@ pub(crate) const JOIN: &str = "quorate-join.service";
 /// The distribution's client of a quorum device.
 const QDEVICE: &str = "corosync-qdevice.service";
 /// A node's services, in start order.
-pub(crate) const ALL: [&str; 3] = ["corosync.service", MEMBER, "pacemaker.service"];
+pub(crate) const ALL: [&str; 3] = [COROSYNC, MEMBER, PACEMAKER];
 
 /// Runs `systemctl`. An error includes the first line of its stderr. A unit may have changed anyway.
 pub(crate) fn systemctl(args: &[&str]) -> Result<(), Error> {
@@ -51,6 +53,26 @@ pub(crate) fn start() -> Result<(), Error> {
     // Clear systemd's start rate limit after earlier failures.
     let _ = systemctl(&[&["reset-failed"], &all[..]].concat());
     all.iter().try_for_each(|unit| systemctl(&["start", unit]))
+}
+
+/// Starts the engine and the client of the quorum device. Whether they start at boot stays as it is.
+pub(crate) fn start_engine() -> Result<(), Error> {
+    start_unit(COROSYNC)?;
+    if DeviceClient::current() == Some(DeviceClient::Qdevice) {
+        start_unit(QDEVICE)
+    } else {
+        Ok(())
+    }
+}
+
+pub(crate) fn start_pacemaker() -> Result<(), Error> {
+    start_unit(PACEMAKER)
+}
+
+fn start_unit(unit: &str) -> Result<(), Error> {
+    // Clear systemd's start rate limit after earlier failures.
+    let _ = systemctl(&["reset-failed", unit]);
+    systemctl(&["start", unit])
 }
 
 /// Stops Pacemaker and disables all services. Corosync keeps running.
