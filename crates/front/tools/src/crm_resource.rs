@@ -7,6 +7,8 @@ mod digests;
 mod list;
 mod params;
 mod wait;
+
+pub(crate) use wait::INTERRUPTS;
 mod why;
 
 use admin::cleanup::{self, Cleanup};

@@ -65,7 +65,12 @@ pub fn restart(
         now.total(rsc_id) < before.total(rsc_id).min(baseline.total(rsc_id))
     };
     wait(cluster, request, &stops, is_missing, AdminError::NotStarted)?;
-    wait_idle::until_idle(&mut cluster.source, cluster.tool, request.deadline, &|| false)
+    wait_idle::until_idle(
+        &mut cluster.source,
+        cluster.tool,
+        request.deadline,
+        request.is_interrupted,
+    )
 }
 
 /// The resources that a restart would stop and start, each with its node. Changes nothing.

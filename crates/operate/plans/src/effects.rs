@@ -26,6 +26,16 @@ pub enum Effect {
 
 /// Blocks until the effect is complete. The error is a message for the user.
 pub fn perform(host: &dyn Host, effect: &Effect) -> Result<(), String> {
+    perform_until(host, effect, &|| false)
+}
+
+/// Like [`perform`]. Once `is_interrupted` holds, a restart lets the cluster start the resources
+/// again, and fails.
+pub fn perform_until(
+    host: &dyn Host,
+    effect: &Effect,
+    is_interrupted: &dyn Fn() -> bool,
+) -> Result<(), String> {
     let text = |error: &dyn std::fmt::Display| error.to_string();
     let open = || host.open_as_caller().map_err(|error| text(&error));
     let cluster = || Cluster::of_source(open()?, TOOL).map_err(|error| text(&error));
@@ -41,7 +51,7 @@ pub fn perform(host: &dyn Host, effect: &Effect) -> Result<(), String> {
         }
         Effect::Restart { resource } => {
             let deadline = Instant::now() + RESTART_TIMEOUT;
-            let request = Restart { resource, node: None, deadline, is_interrupted: &|| false };
+            let request = Restart { resource, node: None, deadline, is_interrupted };
             restart::restart(&mut cluster()?, &request, &mut |_| {}).map_err(|error| {
                 format!(
                     "The restart of {resource} failed: {error}. `quorate explain {resource}` \

@@ -44,7 +44,7 @@ pub(super) fn run(location: &CibLocation, parsed: &Parsed, out: &mut Out) -> Res
 }
 
 /// These signals are caught, so that an interrupted restart does not leave the resource stopped.
-const INTERRUPTS: [i32; 3] = [libc::SIGINT, libc::SIGTERM, libc::SIGHUP];
+pub(crate) const INTERRUPTS: [i32; 3] = [libc::SIGINT, libc::SIGTERM, libc::SIGHUP];
 
 /// `--restart`: stops a resource and its dependents, then starts them again.
 pub(super) fn restart(job: &mut Job<'_>) -> Result<CrmExit, Fail> {

@@ -2,6 +2,7 @@
 
 mod change;
 mod downtime;
+mod effects;
 mod list;
 mod logs;
 mod proposals;

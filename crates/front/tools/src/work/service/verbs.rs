@@ -10,6 +10,7 @@ use plans::service::Parts;
 use plans::{ClusterSnapshot, Local, Op, Plan, Proposal};
 use status::model::{Failure, NodeState, Resource, ResourceRole, ResourceState};
 
+use super::effects::Effects;
 use super::work::{End, Work, find, state};
 use crate::output::Fail;
 use crate::work::{FOLLOW_LIMIT, failed, relocate, watch};
@@ -259,15 +260,13 @@ impl Work<'_> {
         let mut watch = watch(&self.host.0)?;
         let mut starts = FailedStarts::since(&watch.snapshot, self.name);
         // A restart returns only when the service runs again, and the cluster may keep trying.
-        let (host, effects) = (Local(self.host.0.clone()), proposal.effects.clone());
-        let effects = std::thread::spawn(move || {
-            effects.iter().find_map(|it| plans::effects::perform(&host, it).err())
-        });
+        let mut effects = Effects::begin(Local(self.host.0.clone()), proposal.effects.clone())?;
         let extra_s = Parts::of(&watch.snapshot.cib, self.name).map_or(0, |it| it.extra_time_s());
         let limit = FOLLOW_LIMIT + Duration::from_secs(extra_s.into());
         let mut ended: Option<Instant> = None;
         loop {
             watch.update()?;
+            effects.check_interrupt()?;
             let snapshot = &watch.snapshot;
             ended = ended.or_else(|| effects.is_finished().then(Instant::now));
             let waited = ended.map(|it| it.elapsed()).unwrap_or_default();
@@ -287,7 +286,7 @@ impl Work<'_> {
                 self.console.waiting(&snapshot.activity());
             }
         }
-        let refusal = effects.is_finished().then(|| effects.join().ok()).flatten().flatten();
+        let refusal = effects.is_finished().then(|| effects.end()).flatten();
         self.judge(&watch.snapshot, proposal, goal, refusal)
     }
 
