@@ -111,9 +111,33 @@ fn answer(round: &Round, question: &Question) -> Option<Survey> {
         found.extend(notes);
         found.sort_by_key(|it| (it.is_guess, it.verdict));
     }
+    // The question has the check also where roles keep this node from running it.
+    let loses_check = |unit: &&String| old.check.is_some() || !old.units.contains(unit);
+    for unit in parts.units.iter().filter(|_| question.parts.check.is_none()).filter(loses_check) {
+        let member = all.iter().find(|it| is_member(it) && unit_name(it.kind()) == unit_name(unit));
+        if let Some((member, note)) = member.zip(unwatched_parts(&units, unit, &parts)) {
+            survey.found.resources.entry(member.id().into()).or_default().insert(0, note);
+        }
+    }
+    survey.accepts_statuses = true;
     let notes = survey.refusals.iter_mut().chain(&mut survey.second_copies);
     round.mask(notes.chain(survey.found.resources.values_mut().flatten()));
     Some(survey)
+}
+
+/// A unit such as Debian's postgresql.service has no process, and stays active if its parts crash.
+fn unwatched_parts(units: &Units, name: &str, service: &Parts) -> Option<Note> {
+    let unit = units.get(&unit_name(name)).ok().filter(|it| it.is_oneshot)?;
+    let is_unwatched = |part: &&String| {
+        part.ends_with(".service")
+            && service.units.iter().all(|it| unit_name(it) != **part)
+            && units.get(part).is_ok_and(|it| !it.is_oneshot)
+    };
+    let part = unit.parts.iter().filter(is_unwatched).min()?;
+    Some(Fails.note(format!(
+        "{name} has no process of its own, so the cluster would not notice a crash of {part}; \
+         name that unit instead, or add --check"
+    )))
 }
 
 /// Two resources for one unit would stop each other, or run it on two nodes. Only systemd knows

@@ -66,6 +66,8 @@ pub struct Definition {
     pub default_timeouts: [Duration; 2],
     /// Its parts, and the units that it triggers.
     pub stopped_with_it: Vec<String>,
+    /// The loaded units that name it in `PartOf`.
+    pub parts: Vec<String>,
 }
 
 pub struct Definitions {
@@ -201,6 +203,7 @@ fn parse(all: &Properties, defaults: [u64; 2]) -> Definition {
         is_oneshot: all.text("Type") == "oneshot",
         remains_after_exit: all.number("RemainAfterExit") != 0,
         stopped_with_it: texts(&["ConsistsOf", "BoundBy", "Triggers"]),
+        parts: texts(&["ConsistsOf"]),
         default_timeouts: defaults.map(Duration::from_micros),
         has_own_mounts: text("RootDirectory").or(text("RootImage")).is_some()
             || rows("BindPaths").chain(rows("BindReadOnlyPaths")).next().is_some(),

@@ -81,9 +81,18 @@ pub(super) fn ask(
     set(Some(&serde_json::json!(question).to_string()))?;
     let reports = admin::readiness::refresh(location, Scope::Hosts).hosts.into_iter();
     set(None)?;
-    Ok(reports
-        .filter_map(|(node, mut it)| Some((node, it.found.surveys.remove(&question.id)?)))
-        .collect())
+    let answers =
+        reports.filter_map(|(node, mut it)| Some((node, it.found.surveys.remove(&question.id)?)));
+    Ok(answers.map(|(node, it)| (node, with_old_release(it, parts))).collect())
+}
+
+/// On a node that ignores the accepted statuses, the check would stop a service that answers.
+fn with_old_release(mut answer: Survey, parts: &Parts) -> Survey {
+    if parts.accept_status.is_some() && !answer.accepts_statuses {
+        let text = "its release ignores --accept-status; update it first";
+        answer.refusals.push(CheckResult::Fails.note(text));
+    }
+    answer
 }
 
 #[derive(Debug, Default)]

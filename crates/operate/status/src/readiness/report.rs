@@ -163,6 +163,8 @@ pub struct Survey {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub second_copies: Vec<Note>,
     pub units: BTreeMap<String, Unit>,
+    /// Whether the node's health check knows `accept_status`. That of 0.4.0 ignores it.
+    pub accepts_statuses: bool,
 }
 
 /// The flags are unset for a unit that the service has already.
