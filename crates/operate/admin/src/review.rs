@@ -119,6 +119,7 @@ impl Review {
         let (now, known) = (clock::now(), Known { votes, sbd: None });
         let [before, after] = [before.clone(), changed].map(|cib| View::new(cib, now, None));
         review.compare(&coverage(&before, &known), &coverage(&after, &known));
+        review.0.extend(fenced_after_maintenance(&before, &after));
         review.0.extend(rules::added(&before, &after, Checker::Commit));
         review.0.sort_by_key(|it| (it.level, std::cmp::Reverse(it.severity.max(Severity::Note))));
         review
@@ -179,6 +180,25 @@ impl Review {
             _ => Err(Refusal(obstacles)),
         }
     }
+}
+
+/// The danger of managing a resource again that was left active on a node without Pacemaker.
+fn fenced_after_maintenance(before: &View, after: &View) -> Vec<Problem> {
+    let (old, new) = (&before.sched, &after.sched);
+    let was_spared = |name: &str| {
+        let node = old.node_by_name(name).map(|at| &old.nodes[at]);
+        node.is_some_and(|it| !it.online && !it.unclean && !it.running.is_empty())
+    };
+    let is_on = old.options.fencing && new.options.fencing;
+    let fenced = new.nodes.iter().filter(|it| is_on && it.unclean && was_spared(&it.name));
+    let danger = |name: &str| {
+        let text = format!(
+            "after this change, the cluster fences {name}, because resources were left active \
+             there. Start the cluster on {name} first"
+        );
+        Problem { level: Level::Act, ..Problem::warning(Kind::UnintendedStop, text, "") }
+    };
+    fenced.map(|it| danger(&it.name)).collect()
 }
 
 /// Warns about each new date expression that the DC reads in its own time zone.
@@ -290,6 +310,52 @@ mod tests {
     fn counts(before: &Element, after: &Element) -> (usize, usize) {
         let review = Review::of(before, after, None);
         (review.obstacles().len(), review.warnings().len())
+    }
+
+    #[test]
+    fn ending_a_maintenance_is_a_danger_if_a_stopped_node_still_runs_a_resource() {
+        let key = "1:1:0:0c0de000-0000-4000-8000-000000000001";
+        let state = |id: u8, name: &str, is_up: bool, history: &str| {
+            let (crmd, join) = if is_up { ("online", "member") } else { ("offline", "down") };
+            let text = format!(
+                "<node_state id='{id}' uname='{name}' in_ccm='{is_up}' crmd='{crmd}' join='{join}' \
+                 expected='{join}'><lrm id='{id}'><lrm_resources>{history}</lrm_resources></lrm></node_state>"
+            );
+            xml::parse(&text).unwrap()
+        };
+        let started = format!(
+            "<lrm_resource id='db' class='ocf' provider='t' type='A'><lrm_rsc_op id='db_last_0' \
+             operation_key='db_start_0' operation='start' transition-key='{key}' call-id='2' \
+             rc-code='0' transition-magic='0:0;{key}' op-status='0' interval='0'/></lrm_resource>"
+        );
+        let of = |options: &str, is_up: bool| {
+            let mut cib = cib(options, &[ALL]).with("have-quorum", "1");
+            let db = xml::parse("<primitive id='db' class='ocf' provider='t' type='A'/>").unwrap();
+            cib.at_mut(&["configuration", "resources"]).unwrap().push(db);
+            let all =
+                [state(1, "a", true, ""), state(2, "b", true, ""), state(3, "c", is_up, &started)];
+            all.into_iter().for_each(|it| cib.child_or_new("status").push(it));
+            cib
+        };
+        let dangers =
+            |is_up| Review::of(&of("maintenance-mode=true", is_up), &of("", is_up), None).dangers();
+        assert!(
+            matches!(&dangers(false)[..], [it] if it.contains("fences c")),
+            "{:?}",
+            dangers(false)
+        );
+        assert_eq!(dangers(true), [""; 0]);
+    }
+
+    #[test]
+    fn a_device_for_one_host_that_lists_several_nodes_is_a_danger() {
+        let bmc = cib("", &[ALL, ("g", "ip=10.0.0.1 pcmk_host_list=a,b")]).to_pretty();
+        let bmc = bmc.replace(
+            r#"id="g" class="stonith" type="fence_x""#,
+            r#"id="g" class="stonith" type="fence_ipmilan""#,
+        );
+        let review = Review::of(&cib("", &[ALL]), &xml::parse(&bmc).unwrap(), None);
+        assert_eq!(review.dangers().len(), 1, "{review:?}");
     }
 
     #[test]

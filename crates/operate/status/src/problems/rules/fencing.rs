@@ -53,6 +53,10 @@ pub fn of_risk(risk: &Risk, checker: Checker) -> Problem {
             );
             problem.worded(Error, text, "")
         }
+        // The first fencing would reset a healthy host, and let the lost node's services run twice.
+        (Commit, Risk::WrongHost { .. }) => {
+            problem.worded(Warning, format!("{risk}. {advice}"), "")
+        }
         // It may be a step towards a complete configuration.
         (Commit, _) => {
             Problem { level: Watch, ..problem.worded(Warning, format!("{risk}. {advice}"), "") }
@@ -179,7 +183,8 @@ pub(super) fn disabled(setup: &Setup<'_>, checker: Checker) -> Vec<Problem> {
     }
     let text = "Fencing is disabled, so two nodes may run the same resource.";
     let problem = row(Watch, Kind::FencingDisabled, Subject::Cluster, text)
-        .help("Configure a fence device for each node, then set stonith-enabled=true.");
+        .help("Configure a fence device for each node, then set stonith-enabled=true. The command does both, and refuses if that would fence a node.")
+        .command("quorate cluster add-fence", None);
     let (severity, text) = match (checker, setup.node_count.unwrap_or(sched.nodes.len())) {
         (Plan, _) => (
             Warning,
