@@ -50,6 +50,17 @@ fn enabled_units(units: &Units, is_remote: bool) -> Vec<Note> {
             );
         }
     }
+    // Debian's package enables the unit, and corosync then requires it.
+    let is_unused = |it: &agents::unit::Definition| it.is_enabled && !it.is_active;
+    if !is_remote
+        && pacemaker_client::sbd::pid().is_none()
+        && units.get("sbd.service").is_ok_and(|it| is_unused(&it))
+    {
+        found.push(Risk.note(
+            "sbd is enabled but does not run, and corosync does not start if sbd fails; set it up, \
+             or run `systemctl disable sbd`",
+        ));
+    }
     // corosync's unit starts quorate-member, whether that is enabled or not.
     for (unit, is_needed, verdict) in [
         ("corosync.service", !is_remote, Fails),
