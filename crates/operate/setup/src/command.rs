@@ -392,6 +392,7 @@ fn check_stop(args: &Args) -> Result<Stop, Error> {
 }
 
 fn stop_cluster(args: &Args) -> Result<(), Error> {
+    Stop::volatile_data().iter().for_each(|it| eprintln!("quorate cluster: warning: {it}"));
     // The checks follow the question, which may stay open for a long time.
     if !args.yes {
         confirm("Stop all services, and the cluster on all nodes")?;

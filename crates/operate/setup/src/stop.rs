@@ -77,7 +77,7 @@ impl Stop {
     pub(crate) fn plan(&self) -> Plan {
         let title = format!("stop the cluster on {}", names(&self.running).unwrap_or_default());
         let plan = Plan::of_steps(&title, ["stop all services, and Pacemaker", "stop corosync"]);
-        plan.and(self.reaction.lines()).and(self.warnings())
+        plan.and(self.reaction.lines()).and(self.warnings()).and(Stop::volatile_data())
     }
 
     /// The fencings, and the resources that the cluster will not stop.
@@ -90,6 +90,14 @@ impl Stop {
             )
         });
         self.reaction.fencing_notes().into_iter().chain(stay).collect()
+    }
+
+    /// What the administrator must save before the stop.
+    pub(crate) fn volatile_data() -> Option<&'static str> {
+        units::is_active("quorate-ais.service").then_some(
+            "quorate-ais keeps its data only in memory, and loses it. To keep a store, first save \
+             it with `quorate kv dump`.",
+        )
     }
 
     /// Returns when all engines have stopped. The nodes do not depend on this process.
