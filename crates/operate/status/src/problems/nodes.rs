@@ -169,7 +169,14 @@ pub(super) fn others(
             // An offline remote node is reported as a problem of its connection resource.
             if n.kind == NodeKind::Cluster {
                 let lost = observed.lost.iter().find(|it| it.node == node);
-                found.push(lost.map_or(Finding::NodeOffline { node }, Finding::NodeGone));
+                let is_out = |it: &health::Verdict<String>| {
+                    it.place.node == node && it.state == health::State::Excluded
+                };
+                found.push(match lost {
+                    Some(lost) => Finding::NodeGone(lost),
+                    None if observed.sick.iter().any(is_out) => Finding::NodeExcluded { node },
+                    None => Finding::NodeOffline { node },
+                });
             }
             continue;
         }

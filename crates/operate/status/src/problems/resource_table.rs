@@ -130,7 +130,7 @@ impl ResourceFinding<'_> {
                     active(Wait).now(format!("The cluster is {doing} it on some or all of these nodes."))
                         .help(format!("{cause}{}", missed.unwrap_or_default()))
                 } else {
-                    active(Act).help(format!("{remedy} it by hand on all nodes but one, then probe it again.{}", missed.unwrap_or_default()))
+                    active(Act).help(format!("{remedy} it by hand on all nodes but one, then probe it again. Also check its data.{}", missed.unwrap_or_default()))
                         .command("crm resource refresh", Some(name.id))
                 }
             }
@@ -176,7 +176,7 @@ impl ResourceFinding<'_> {
                     false => ("unmanaged", "crm resource manage"),
                 };
                 row(Watch, Kind::ResourceUnmanaged, format!("{} is {state}, so the cluster will not recover it.", name.id))
-                    .help("Let the cluster manage it again when the work is done.")
+                    .help("Let the cluster manage it again when the work is done. If you have started or stopped it by hand, first run crm resource refresh for it.")
                     .command(command, Some(name.id))
             }
         }

@@ -42,6 +42,7 @@ pub(super) enum Finding<'a> {
     CibNotSaved { node: &'a str },
     NodeLost { node: &'a str, online: bool, unavailable: &'a [String], fencing: Fencing },
     NodeOffline { node: &'a str },
+    NodeExcluded { node: &'a str },
     NodeGone(&'a LostNode),
     NodeStandby { node: &'a str, after_failure: bool },
     NodeMaintenance { node: &'a str },
@@ -60,6 +61,9 @@ pub(super) enum Finding<'a> {
 }
 
 pub(super) const NOTHING_YET: &str = "Nothing to do yet.";
+/// Without a new probe, the cluster would start a second copy of what was moved by hand.
+pub(super) const END_MAINTENANCE: &str = "End maintenance mode when the work is done. If you have \
+    started or stopped a resource by hand, first run crm resource refresh for it.";
 
 impl Finding<'_> {
     #[rustfmt::skip]
@@ -160,7 +164,8 @@ impl Finding<'_> {
                 row(Act, Kind::CibNotSaved, on(node), format!("{node} cannot save the configuration."))
                     .now("It has the latest changes in memory only.")
                     .help("Keep a copy from cibadmin --query. Then read the log of pacemaker-based \
-                           on that node, and check the free space and the owner of the CIB's folder.")
+                           on that node, and check the free space and the owner of the CIB's folder. \
+                           If another program has changed cib.xml, restart Pacemaker there.")
             }
             Finding::NodeLost { node, online, unavailable, fencing } => {
                 let state = if online { "must be fenced" } else { "is lost" };
@@ -193,6 +198,11 @@ impl Finding<'_> {
                 row(Watch, Kind::NodeOffline, on(node), format!("{node} is offline."))
                     .help(format!("Run crm cluster start on {node}."))
             }
+            Finding::NodeExcluded { node } => {
+                row(Watch, Kind::NodeOffline, on(node), format!("{node} is offline."))
+                    .now("It has left the ring because it is sick, and returns by itself when it has recovered.")
+                    .help("Remove the cause of its sickness. Do not start it by hand.")
+            }
             Finding::NodeGone(LostNode { node, since, is_fenced, was_lost, .. }) => {
                 let (time, end) = (time_of_day(since.ms()), if *is_fenced { " and fenced" } else { "" });
                 let (how, end) = if *was_lost { ("lost", end) } else { ("fenced", "") };
@@ -218,7 +228,7 @@ impl Finding<'_> {
                 row(Act, Kind::PlannedWorkStuck, on(node), format!("The planned work on {node} {late}: {}.", turn.activity()))
                     .now("No other node starts its planned work.")
                     .help("Repair the node, then end its turn. To let the other nodes continue without \
-                           it, run quorate maintain --release.")
+                           it, run quorate maintain --release, and repeat their commands with --force.")
                     .command("quorate undrain", Some(node))
             }
             Finding::Turn { turn, is_stuck: false } => {
@@ -254,7 +264,7 @@ impl Finding<'_> {
             }
             Finding::NodeMaintenance { node } => {
                 row(Watch, Kind::NodeMaintenance, on(node), format!("{node} is in maintenance mode."))
-                    .help("End maintenance mode when the work is done.")
+                    .help(END_MAINTENANCE)
                     .command("crm node ready", Some(node))
             }
             Finding::LinkDown { link: Link { peer, number, .. }, links_up } => {
@@ -281,8 +291,9 @@ impl Finding<'_> {
             Finding::SilentNode { node } => {
                 row(Act, Kind::NodeUnresponsive, on(node), format!("Pacemaker on {node} does not respond."))
                     .now("The state of its resources is unknown, and their failures are not recovered.")
-                    .help("Check the daemons and the disks of that node, or fence it.")
-                    .command("crm node fence", Some(node))
+                    .help(format!("Check the daemons and the disks of that node. Only if the other nodes keep quorum \
+                                   without it, you can fence it: crm node fence {}.", base::text::shell_word(node)))
+                    .command("quorate survive", None)
             }
             Finding::LeftRunning { node, ref resources } => {
                 row(Act, Kind::NodeUnresponsive, on(node),
@@ -296,8 +307,9 @@ impl Finding<'_> {
                         true => "Nothing is recovered. After a minute it is fenced, unless quorum needs its vote.",
                         false => "Nothing is recovered until it responds or leaves.",
                     })
-                    .help("Check the daemons and the disks of that node, or fence it.")
-                    .command("crm node fence", Some(node))
+                    .help(format!("Check the daemons and the disks of that node. Only if the other nodes keep quorum \
+                                   without it, you can fence it: crm node fence {}.", base::text::shell_word(node)))
+                    .command("quorate survive", None)
             }
             Finding::NodeAbsent { node } => {
                 row(Watch, Kind::NodeAbsent, on(node), format!("{node} is not in the ring."))

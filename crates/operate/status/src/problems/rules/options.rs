@@ -9,7 +9,7 @@ use super::Setup;
 use crate::problems::Level::{Act, Watch};
 use crate::problems::Severity::{Error, Note, Warning};
 use crate::problems::nodes::unless_absent;
-use crate::problems::table::row;
+use crate::problems::table::{END_MAINTENANCE, row};
 use crate::problems::{Kind, Problem, Subject};
 use crate::secrets::Secrets;
 
@@ -83,7 +83,7 @@ pub(super) fn maintenance(setup: &Setup<'_>, checker: Checker) -> Vec<Problem> {
         (true, Doctor) => row("maintenance-mode is on: resources are not managed").help(""),
         (true, _) => {
             let problem = row("The cluster is in maintenance mode and recovers nothing.")
-                .help("End maintenance mode when the work is done.")
+                .help(END_MAINTENANCE)
                 .command("crm maintenance off", None);
             let nodes = sched.node_order.iter().copied();
             unless_absent(problem, sched, nodes.filter(|at| !sched.nodes[*at].running.is_empty()))
