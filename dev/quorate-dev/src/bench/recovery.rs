@@ -218,12 +218,13 @@ mod tests {
     }
 
     #[test]
-    fn the_manual_and_the_readme_have_the_same_rows() {
-        for (_, title, _) in ROWS {
+    fn the_manual_has_each_row_and_the_readme_repeats_two() {
+        for (name, title, _) in ROWS {
             let start = format!("| {title} |");
             let row = |page: &'static str| page.lines().find(|line| line.starts_with(&start));
             let manual = row(include_str!("../../../../docs/performance.md")).expect(title);
-            assert_eq!(row(include_str!("../../../../README.md")), Some(manual));
+            let expected = ["process", "power"].contains(&name).then_some(manual);
+            assert_eq!(row(include_str!("../../../../README.md")), expected);
         }
     }
 }
