@@ -94,7 +94,8 @@ pub fn after_install(package: &Package) -> Option<String> {
     } else if package.name == PROGRAM {
         last += "if [ -d /run/systemd/system ] && systemctl is-active --quiet corosync; then\n    \
                  echo \"The cluster's daemons on this node keep running as they are. Switch to the new version\"\n    \
-                 echo \"with: systemctl restart corosync pacemaker (one node at a time)\"\nfi\n";
+                 echo \"with: systemctl restart corosync pacemaker (one node at a time)\"\n    \
+                 echo \"First drain the node, as /usr/share/doc/quorate/docs/update.md describes.\"\nfi\n";
     }
     // dpkg unpacks no other package until this one is configured. A refusal in their `preinst`
     // would make Debian's scripts restart the cluster.
@@ -124,6 +125,10 @@ pub const UNINSTALL: &str = "\
 if [ -s /etc/corosync/witness.json ]; then
     echo \"Warning: if the cluster uses Quorate's witness, this node now lacks its vote. Before you stop\" >&2
     echo \"another node, install Quorate again and run: quorate cluster remove-witness\" >&2
+fi
+if grep -qs 'provider=.quorate.' /var/lib/pacemaker/cib/cib.xml; then
+    echo \"Warning: the cluster has resources of the provider quorate, which this node can no longer run.\" >&2
+    echo \"Before you change another node, replace their agents, or install Quorate again.\" >&2
 fi
 quorate uninstall --no-files || :
 if [ -d /run/systemd/system ]; then systemctl disable --now --quiet quorate-web.service quorate-ais.service quorate-witness.service || :; fi";

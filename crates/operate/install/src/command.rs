@@ -293,7 +293,7 @@ fn put_files(
     if !running.is_empty() && done.changed.contains(&prefix.program()) {
         println!(
             "Still running the previous version: {}. To switch, run on one node at a time: \
-             systemctl restart {}",
+             systemctl restart {}\nFirst drain the node, as docs/update.md describes.",
             running.join(" and "),
             running.join(" ")
         );

@@ -129,6 +129,12 @@ pub(super) fn without_pacemaker(observed: &Observed) -> Vec<Problem> {
     found.extend(restart_pending(node, observed));
     found.extend(observed.node_job.iter().filter(|it| it.stuck).map(Finding::JobStuck));
     let mut problems: Vec<Problem> = found.iter().map(Finding::problem).collect();
+    // `quorate maintain` needs Pacemaker.
+    for problem in problems.iter_mut().filter(|it| it.kind == Kind::RestartPending) {
+        problem.help =
+            "Restart Corosync on this node, while the others keep quorum without it.".into();
+        problem.command = Some("systemctl restart corosync".into());
+    }
     for problem in problems.iter_mut().filter(|_| observed.is_engine_only) {
         match problem.kind {
             Kind::ClusterDown if !observed.lacks_quorum_provider => {

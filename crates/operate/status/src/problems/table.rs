@@ -252,8 +252,9 @@ impl Finding<'_> {
             Finding::RestartPending { node, daemons } => {
                 row(Watch, Kind::RestartPending, node.map_or_else(cluster, on),
                     format!("{} still runs {} from before an update.", node.unwrap_or("This node"), daemons.join(" and ")))
-                    .help("Restart the cluster services, on one node at a time. Its resources move meanwhile.")
-                    .command("systemctl restart corosync", None)
+                    .help(format!("Restart the cluster services: run the command on {}. It waits until the \
+                                   other nodes can run the resources.", node.unwrap_or("this node")))
+                    .command("quorate maintain -- systemctl restart corosync pacemaker", None)
             }
             Finding::ConfigurationDiscarded { node, epoch } => {
                 row(Watch, Kind::ConfigurationDiscarded, on(node),
