@@ -1,4 +1,4 @@
-//! The rules for the drain, from "The turn" in `docs/maintenance.md`.
+//! The rules for the drain, from "Rules of the turn" in `docs/reference.md`.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

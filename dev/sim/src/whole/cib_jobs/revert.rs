@@ -1,4 +1,4 @@
-//! The rules for the revert, from "The automatic revert" in `docs/changes.md`.
+//! The rules for the revert, from "Rules of the trial" in `docs/reference.md`.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -3,17 +3,22 @@
 use std::collections::BTreeSet;
 
 use ::admin::review::Force;
+use base::NodeId;
+use corosync_client::votequorum::FLAG_WAIT_FOR_ALL;
 use member::sbd::{check_votes, options};
+use member::start::Ring;
 use pacemaker_client::cib::Op;
 use plans::jobs::takeover;
 use plans::jobs::turns::{self, DecidingHost};
 use plans::prediction::whole_cluster;
 use plans::refusal;
+use status::View;
 use witness::conf::is_configured;
+use xml::Element;
 
 use super::commands::TARGET;
 use super::run::{Checked, Run};
-use super::site::{ADDED_DEVICE, ROUND};
+use super::site::{ADDED_DEVICE, ROUND, Site};
 use crate::stack::admin;
 use crate::stack::document::{Device, Fencing};
 use crate::stack::engine::id_of;
@@ -22,6 +27,7 @@ use crate::whole::driver::Driver;
 use crate::whole::faults::Fault;
 use crate::whole::mix::seconds;
 use crate::whole::node_jobs::Command;
+use crate::whole::report;
 use crate::whole::watch::Watch;
 use crate::whole::witness::State;
 
@@ -184,4 +190,53 @@ impl Run {
         has_stopped.then_some(()).ok_or("Pacemaker does not stop")?;
         self.compare(&predicted.into())
     }
+
+    /// Mirrors `setup::start` without ssh. The administrator needs a minute to reach the next node.
+    pub fn start_cluster(&mut self) -> Checked {
+        if self.has_refused {
+            return Ok(());
+        }
+        let site = &mut self.site;
+        let all =
+            Vec::from_iter(site.cluster.all().filter(|at| site.cluster.machines[*at].is_on()));
+        all.iter().for_each(|at| site.inject(Fault::EngineStopped(*at)));
+        site.run_for(seconds(10));
+        site.forget();
+        for (count, at) in all.iter().enumerate() {
+            site.repair(&Fault::EngineStopped(*at));
+            let end = site.cluster.now() + seconds(60);
+            while site.cluster.now() < end {
+                site.run_for(ROUND);
+                for at in &all[..=count] {
+                    if ring_at_start(site, *at).is_some_and(|it| it.awaited().is_empty()) {
+                        site.repair(&Fault::PacemakerStopped(*at));
+                    }
+                }
+            }
+        }
+        if !site.fenced.is_empty() {
+            return Err(format!("the start has fenced {:?}", site.fenced));
+        }
+        let is_complete = all.len() == site.cluster.machines.len();
+        let waits = all.iter().any(|at| site.cluster.machines[*at].pacemakerd.is_none());
+        (!is_complete || !waits).then_some(()).ok_or("Pacemaker does not start on all nodes".into())
+    }
+}
+
+/// Mirrors `setup::start::local::ring`.
+fn ring_at_start(site: &mut Site, at: usize) -> Option<Ring> {
+    let cluster = &mut site.cluster;
+    let own = cluster.votes(at, NodeId(0))?;
+    let missing = report::voters(cluster, at)?.absent().to_vec();
+    let is_member = |at: &usize| !missing.contains(&cluster.hosts[*at].name);
+    let stored = View::new(Element::clone(&cluster.hosts[at].disk), 0, None);
+    Some(Ring {
+        has_controller: cluster
+            .all()
+            .filter(is_member)
+            .any(|at| cluster.machines[at].pacemakerd.is_some()),
+        needs_all: own.flags & FLAG_WAIT_FOR_ALL != 0 && !cluster.is_quorate(at),
+        fences_unseen: stored.sched.options.startup_fencing,
+        missing,
+    })
 }

@@ -47,6 +47,8 @@ pub(super) enum Command {
     AddWatchdog,
     ForceQuorum,
     StopCluster,
+    /// After a stop, on one node after the other.
+    StartCluster,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -194,6 +196,7 @@ fn terminal(name: &str, configuration: &Configuration) -> Vec<Case> {
         // Both submit the same job. This node has a service to hand over.
         "cluster leave" => job(Leave).after([Plan(to_last)]).refused_if(keeps_last_node),
         "cluster remove" => job(Leave).refused_if(keeps_last_node),
+        "cluster start" => Case::of(name, [StopCluster, StartCluster]),
         "cluster stop" => case(StopCluster),
         "cluster rename" => job(Rename),
         "cluster rotate-key" => job(Key),

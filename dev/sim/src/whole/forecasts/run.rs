@@ -328,6 +328,7 @@ impl Run {
             Command::AddWatchdog => self.add_watchdog(),
             Command::ForceQuorum => self.force_quorum(),
             Command::StopCluster => self.stop_cluster(),
+            Command::StartCluster => self.start_cluster(),
         }
     }
 }

@@ -84,6 +84,15 @@ impl Site {
         self.take_events();
     }
 
+    /// Ends a fault, if it was injected.
+    pub fn repair(&mut self, fault: &Fault) {
+        if self.active.extract_if(.., |it| it.fault == *fault).count() > 0 {
+            faults::end(&mut self.cluster, fault);
+            faults::apply(&mut self.cluster, &self.active);
+            self.take_events();
+        }
+    }
+
     pub fn run_for(&mut self, span: Duration) {
         let end = self.cluster.now() + span;
         while self.cluster.now() < end {
