@@ -35,10 +35,22 @@ fn problems() -> String {
         page += "| kind | meaning |\n|---|---|\n";
         for (word, meaning) in kinds {
             assert!(!meaning.is_empty(), "{PROBLEMS}: {word} needs a comment");
-            page += &format!("| `{word}` | {meaning} |\n");
+            page += &format!("| `{word}` | {meaning} [What to do](problems.md#{word}) |\n");
         }
     }
     page
+}
+
+/// The status links a problem to the entry that has its kind as the heading.
+#[test]
+fn every_kind_of_problem_has_an_entry() {
+    let entries = read_to_string(repository().join("docs/problems.md")).unwrap();
+    let page = problems();
+    let kinds =
+        Vec::from_iter(page.lines().filter_map(|it| it.strip_prefix("| `")?.split('`').next()));
+    let missing =
+        Vec::from_iter(kinds.iter().filter(|it| !entries.contains(&format!("\n### {it}\n"))));
+    assert!(kinds.len() > 50 && missing.is_empty(), "docs/problems.md lacks {missing:?}");
 }
 
 fn comment(attributes: &[Attribute]) -> String {
