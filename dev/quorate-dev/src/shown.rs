@@ -11,6 +11,8 @@ use lab::control::report_error;
 /// A documented command with its input and expected output.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Example {
+    /// The host that the prompt names; empty if it names none.
+    pub host: String,
     /// The command, without a trailing comment.
     pub command: String,
     /// Interactive input.
@@ -37,9 +39,9 @@ pub fn examples(page: &str) -> Vec<Example> {
             continue;
         };
         match prompt(code) {
-            Some(Prompt::Shell(command)) => {
+            Some(Prompt::Shell { host, command }) => {
                 let command = command.split("  # ").next().unwrap_or(command).trim().to_owned();
-                found.push(Example { command, ..Example::default() });
+                found.push(Example { host: host.to_owned(), command, ..Example::default() });
                 is_example = true;
             }
             Some(Prompt::Crm(typed)) if is_example => {
@@ -64,19 +66,20 @@ pub fn examples(page: &str) -> Vec<Example> {
 }
 
 enum Prompt<'a> {
-    Shell(&'a str),
+    Shell { host: &'a str, command: &'a str },
     Crm(&'a str),
 }
 
 fn prompt(line: &str) -> Option<Prompt<'_>> {
     if let Some(command) = line.strip_prefix("$ ") {
-        return Some(Prompt::Shell(command));
+        return Some(Prompt::Shell { host: "", command });
     }
     let (before, rest) = line.split_once("# ")?;
     if before.starts_with("crm(") {
         return Some(Prompt::Crm(rest));
     }
-    before.chars().all(|c| c.is_ascii_alphanumeric()).then_some(Prompt::Shell(rest))
+    let is_host = before.chars().all(|c| c.is_ascii_alphanumeric());
+    is_host.then_some(Prompt::Shell { host: before, command: rest })
 }
 
 /// Describes where the actual output (`printed`) differs from the example's (`shown`). Numbers,
@@ -239,6 +242,7 @@ n1# quorate undo 42
         assert_eq!(found[1].typed, ["property a=b"]);
         assert_eq!(found[1].printed, ["ERROR: no"]);
         assert!(found[2].printed.is_empty());
+        assert_eq!(Vec::from_iter(found.iter().map(|example| &example.host)), ["", "", "n1"]);
     }
 
     #[test]

@@ -6,11 +6,15 @@ use super::changes::slow_shell;
 use super::{MODERN_CONF, Runner};
 use crate::shown::{Example, difference, examples};
 
+/// The name and text of a page of the manual.
 macro_rules! page {
     ($name:literal) => {
-        ($name, include_str!(concat!("../../../../docs/", $name)))
+        ($name, include_str!(concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/", $name)))
     };
 }
+
+// These come after the macro, which they use.
+mod follow;
 
 /// The name and text of each page with examples, that is, commands shown with their output.
 const PAGES: &[(&str, &str)] = &[
