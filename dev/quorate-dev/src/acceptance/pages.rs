@@ -14,7 +14,9 @@ macro_rules! page {
 }
 
 // These come after the macro, which they use.
+mod cluster;
 mod follow;
+mod repairs;
 
 /// The name and text of each page with examples, that is, commands shown with their output.
 const PAGES: &[(&str, &str)] = &[
@@ -30,6 +32,16 @@ const PAGES: &[(&str, &str)] = &[
     page!("remote-nodes.md"),
     page!("locks.md"),
     ("testing.md", include_str!("../../../testing.md")),
+];
+
+/// Task pages. A test causes the situation of each, and [follows](follow) all its examples.
+#[cfg(test)]
+const TASKS: &[(&str, &str)] = &[
+    page!("service-down.md"),
+    page!("node-lost.md"),
+    page!("no-quorum.md"),
+    page!("job-stuck.md"),
+    page!("node-not-ready.md"),
 ];
 
 /// Pages whose configuration commands must succeed, in order, on a copy of the CIB.
@@ -135,7 +147,7 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     queries(runner);
     recipes(runner);
     procedures(runner);
-    Ok(())
+    repairs::follow_all(runner)
 }
 
 fn procedures(runner: &mut Runner) {
@@ -305,6 +317,9 @@ mod tests {
             let text = fs_err::read_to_string(&path).expect("a page");
             let is_loaded = DEFINITIONS.iter().any(|(page, _)| *page == name);
             assert_eq!(definitions(&text).next().is_some(), is_loaded, "{name} and DEFINITIONS");
+            if TASKS.iter().any(|(page, _)| *page == name) {
+                continue;
+            }
             for example in examples(&text) {
                 let command = &example.command;
                 assert!(PAGES.iter().any(|(page, _)| *page == name), "{name} is not in PAGES");
@@ -319,6 +334,23 @@ mod tests {
             }
         }
         assert!(count > 20, "only {count} examples were found");
+    }
+
+    #[test]
+    fn task_pages_have_numbered_steps_and_end_with_a_check() {
+        for (page, text) in TASKS {
+            let sections = text.split("\n## ").skip(1);
+            let steps = Vec::from_iter(sections.filter(|it| it.starts_with(char::is_numeric)));
+            assert!(steps.len() >= 3, "{page} has only {} numbered steps", steps.len());
+            for (number, step) in (1..).zip(&steps) {
+                assert!(step.starts_with(&format!("{number}. ")), "{page} lacks step {number}");
+            }
+            let last = steps.last().expect("a step");
+            let title = last.lines().next().expect("a title");
+            assert!(title.contains(". Check "), "{page} ends with `{title}`, not with a check");
+            let has_output = examples(last).iter().any(|it| !it.printed.is_empty());
+            assert!(has_output, "{page}: the last step shows no output");
+        }
     }
 
     #[test]

@@ -2,7 +2,7 @@
 //! its prompt names, and compares the output.
 //!
 //! A test names each example by the beginning of its command. Between two examples, it does what
-//! the page tells the administrator to do by hand:
+//! the page leaves to the administrator:
 //!
 //! ```text
 //! let mut page = Reader::new(page!("service-down.md"));
@@ -15,7 +15,10 @@
 use std::time::{Duration, Instant};
 use std::{io, vec};
 
+use lab::CommandOutput;
+
 use super::in_lab;
+use crate::acceptance::fencing::serve_power_requests;
 use crate::acceptance::{Runner, wait};
 use crate::shown::{Example, difference, examples};
 
@@ -25,8 +28,7 @@ pub(super) struct Reader {
     remaining: vec::IntoIter<Example>,
 }
 
-/// An example that is about to run. [`query`](Self::query), [`change`](Self::change) or
-/// [`failure`](Self::failure) runs it.
+/// An example that is about to run. [`query`](Self::query) or [`change`](Self::change) runs it.
 #[must_use]
 pub(super) struct Pending<'a> {
     runner: &'a mut Runner,
@@ -81,7 +83,7 @@ impl Pending<'_> {
 
     /// Repeats a command that only reads, until it prints what the page shows. Its exit status does
     /// not matter.
-    pub(super) fn query(self) {
+    pub(super) fn query(mut self) {
         let begun = Instant::now();
         let mut result = self.attempt(|_| true);
         while result.is_err() && begun.elapsed().as_secs() < self.runner.deadline {
@@ -93,38 +95,89 @@ impl Pending<'_> {
     }
 
     /// Runs a command once. It must succeed.
-    pub(super) fn change(self) {
+    pub(super) fn change(mut self) {
         let result = self.attempt(|status| status == 0);
         self.runner.verdict(&self.name, result);
     }
 
-    /// Runs a command once. It must fail.
-    pub(super) fn failure(self) {
-        let result = self.attempt(|status| status != 0);
-        self.runner.verdict(&self.name, result);
-    }
-
-    fn attempt(&self, is_expected: fn(i32) -> bool) -> Result<(), String> {
+    fn attempt(&mut self, is_expected: fn(i32) -> bool) -> Result<(), String> {
+        let output =
+            self.run().map_err(|error| format!("the command could not be run: {error}"))?;
         let lab = &self.runner.lab;
-        let limit = (2 * wait::DEADLINE).to_string();
-        // A terminal shows errors between the other lines.
-        let line = format!("exec 2>&1; {}", in_lab(&self.line));
-        let output = lab.run(self.host, &["timeout", &limit, "/bin/sh", "-c", &line]);
-        let output = output.map_err(|error| format!("the command could not be run: {error}"))?;
         let shown = self.shown.iter().map(|line| lab.translate(self.host, &in_lab(line)));
-        let shown = Vec::from_iter(shown.map(|line| with_letters(&line)));
-        let problem = match difference(&shown, &with_letters(&output.text)) {
+        let shown = Vec::from_iter(shown.map(|line| comparable(&line)));
+        let problem = match difference(&shown, &comparable(&output.text)) {
             Some(difference) => difference,
             None if is_expected(output.status) => return Ok(()),
             None => format!("unexpected exit status {}", output.status),
         };
         Err(format!("{problem}\nFull output:\n{}", output.text))
     }
+
+    /// Serves the fence agents' requests meanwhile, because the command may wait for a fencing.
+    fn run(&mut self) -> io::Result<CommandOutput> {
+        let shared = self.runner.lab.shared();
+        let (text, status) = (shared.join("example.out"), shared.join("example.status"));
+        fs_err::write(&status, "")?;
+        // A power cut reaps all children of this process, so the exit status goes through a file.
+        let script =
+            "/bin/sh -c \"$1\" >/run/lab/example.out 2>&1; echo $? >/run/lab/example.status";
+        let words = ["/bin/sh", "-c", script, "example", &in_lab(&self.line)];
+        self.runner.lab.start(self.host, &words, "/dev/null")?;
+        let begun = Instant::now();
+        while begun.elapsed().as_secs() < 2 * wait::DEADLINE {
+            serve_power_requests(self.runner)?;
+            if let Ok(status) = fs_err::read_to_string(&status)?.trim().parse() {
+                return Ok(CommandOutput { status, text: fs_err::read_to_string(&text)? });
+            }
+            std::thread::sleep(Duration::from_millis(20));
+        }
+        Err(io::Error::other(format!("it has not ended: {}", fs_err::read_to_string(&text)?)))
+    }
 }
 
-/// Names the hosts by letters. The comparison ignores numbers, but a page must name the right node.
-fn with_letters(text: &str) -> String {
-    text.replace("pacemaker01", "nodeA")
+/// Prepares a text for [`difference`], which ignores numbers. A page must name the right node, so the
+/// hosts get letters. The id of a job, and the unit of a duration, must not matter.
+fn comparable(text: &str) -> String {
+    let text = text
+        .replace("pacemaker01", "nodeA")
         .replace("pacemaker02", "nodeB")
-        .replace("pacemaker03", "nodeC")
+        .replace("pacemaker03", "nodeC");
+    let mut result = String::new();
+    for piece in text.split_inclusive(|c: char| !c.is_ascii_alphanumeric()) {
+        let word = piece.trim_end_matches(|c: char| !c.is_ascii_alphanumeric());
+        let follows_number =
+            result.strip_suffix(' ').is_some_and(|it| it.ends_with(|c: char| c.is_ascii_digit()));
+        if word.len() == 8 && word.chars().all(|c| c.is_ascii_hexdigit()) {
+            result.push_str("ID");
+        } else if follows_number && ["ms", "s", "min"].contains(&word) {
+            // Removes the number, and the first part of a duration such as `1 min 5 s`.
+            let before =
+                result.trim_end().trim_end_matches(|c: char| c.is_ascii_digit() || c == '.');
+            result = format!("{}DURATION", before.trim_end_matches("DURATION "));
+        } else {
+            result.push_str(word);
+        }
+        result.push_str(&piece[word.len()..]);
+    }
+    result
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn nodes_matter_but_job_ids_and_durations_do_not() {
+        for (shown, printed, is_same) in [
+            ("web runs on pacemaker01.", "web runs on pacemaker02.", false),
+            ("Job 82cab1f1: change link 0", "Job a9afbcf7: change link 0", true),
+            ("down for 15.3 s.", "down for 1 min 5 s.", true),
+            ("started 5.7 s ago", "started 2 min ago", true),
+            ("started 5.7 s ago", "started ago", false),
+        ] {
+            let found = difference(&[comparable(shown)], &comparable(printed));
+            assert_eq!(found.is_none(), is_same, "{shown} / {printed}");
+        }
+    }
 }
