@@ -210,7 +210,7 @@ const NEEDS: &[(&str, &str)] = &[
 ];
 
 /// Scenarios of which only some parts run on plain hosts.
-const PARTLY_SKIPPED: &[&str] = &["start", "faults", "events", "text", "services"];
+const PARTLY_SKIPPED: &[&str] = &["start", "faults", "events", "text", "services", "pages"];
 
 /// Whether a scenario skips some parts on plain hosts.
 pub(crate) fn is_partial(scenario: &str) -> bool {

@@ -17,11 +17,14 @@ macro_rules! page {
 mod cluster;
 mod follow;
 mod repairs;
+mod updates;
 
 /// The name and text of each page with examples, that is, commands shown with their output.
 const PAGES: &[(&str, &str)] = &[
     ("README.md", include_str!("../../../../README.md")),
     page!("services.md"),
+    page!("witness.md"),
+    page!("jobs.md"),
     page!("changes.md"),
     page!("troubleshooting.md"),
     page!("explain.md"),
@@ -42,6 +45,8 @@ const TASKS: &[(&str, &str)] = &[
     page!("no-quorum.md"),
     page!("job-stuck.md"),
     page!("node-not-ready.md"),
+    page!("update.md"),
+    page!("replace-debian.md"),
 ];
 
 /// Pages whose configuration commands must succeed, in order, on a copy of the CIB.
@@ -81,6 +86,9 @@ const TESTED: &[(&str, &str, Tested)] = &[
     ("README.md", "quorate cluster", Tested::By("tests/machines/first-cluster")),
     ("first-cluster.md", "quorate service", Tested::By("tests/machines/service")),
     ("first-cluster.md", "", Tested::By("tests/machines/first-cluster")),
+    ("services.md", "quorate service test", Tested::By("tests/machines/service")),
+    ("witness.md", "quorate", Tested::By("tests/machines/witness")),
+    ("jobs.md", "quorate jobs", Tested::Here(with_shown_job)),
     ("services.md", "quorate service", Tested::By("tests/machines/service-verbs")),
     ("explain.md", "quorate", Tested::By("crates/quorate/tests/all/insight.rs")),
     ("changes.md", "crm configure", Tested::Here(conflict)),
@@ -147,7 +155,8 @@ pub(super) fn run(runner: &mut Runner) -> io::Result<()> {
     queries(runner);
     recipes(runner);
     procedures(runner);
-    repairs::follow_all(runner)
+    repairs::follow_all(runner)?;
+    updates::run(runner)
 }
 
 fn procedures(runner: &mut Runner) {
@@ -252,6 +261,13 @@ fn recipe(page: &str) -> Vec<String> {
 }
 
 fn as_shown(_: &mut Runner, example: &Example) -> io::Result<String> {
+    Ok(example.command.clone())
+}
+
+fn with_shown_job(runner: &mut Runner, example: &Example) -> io::Result<String> {
+    if example.printed.iter().any(|it| it.starts_with("Job turn")) {
+        runner.step("a node is drained", 1, "quorate drain pacemaker02").check();
+    }
     Ok(example.command.clone())
 }
 
