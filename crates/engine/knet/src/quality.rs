@@ -74,6 +74,7 @@ pub(crate) struct Quality {
     watched_until: Time,
     /// The peer's pings that arrived since its last answer.
     heard: u32,
+    heard_at: Time,
 }
 
 /// The ping interval of a watched link. It grows with the usual one, and so with the cluster.
@@ -115,8 +116,8 @@ impl Quality {
         self.usual.is_some()
     }
 
-    pub(crate) fn heard(&mut self) {
-        self.heard = self.heard.saturating_add(1);
+    pub(crate) fn heard(&mut self, now: Time) {
+        (self.heard, self.heard_at) = (self.heard.saturating_add(1), now);
     }
 
     pub(crate) fn answered(&mut self, now: Time, sent: Time) {
@@ -167,7 +168,9 @@ impl Quality {
             match first.trip.zip(last.trip) {
                 None if is_open => {
                     found.silent_for = now.since(first.sent);
-                    if self.heard >= 3 && found.silent_for >= ONE_WAY_MIN {
+                    // A peer that has died may have sent several pings after its last answer.
+                    let is_alive = self.heard >= 3 && self.heard_at.since(first.sent) >= OUTAGE_MIN;
+                    if is_alive && found.silent_for >= ONE_WAY_MIN {
                         (found.pings, found.lost) = (count, count);
                         found.gaps += count / 4;
                         found.faulty_at = Some(now);
@@ -247,6 +250,20 @@ mod tests {
         }
         quality.missed(Time::from_millis(9000));
         quality.evidence(Time::from_millis(10_000), INTERVAL, Duration::from_millis(700))
+    }
+
+    #[test]
+    fn a_silent_peer_loses_packets_only_while_its_own_pings_arrive() {
+        let gaps = |last_ping: u64| {
+            let mut quality = Quality::default();
+            quality.answered(Time::from_millis(1), Time::ZERO);
+            (50..=last_ping).step_by(50).for_each(|at| quality.heard(Time::from_millis(at)));
+            (900..10_000).step_by(50).for_each(|at| quality.pinged(Time::from_millis(at)));
+            quality.missed(Time::from_millis(9000));
+            quality.evidence(Time::from_millis(10_000), INTERVAL, Duration::from_millis(700)).gaps
+        };
+        assert_eq!(gaps(850), 0);
+        assert!(gaps(9950) > 8);
     }
 
     #[test]

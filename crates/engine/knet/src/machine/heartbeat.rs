@@ -99,7 +99,7 @@ impl Knet {
         let Some(peer) = self.peers.get_mut(&host) else { return };
         let Some(link) = peer.link_mut(number) else { return };
         link.stats.rx.ping.add(bytes);
-        link.quality.heard();
+        link.quality.heard(now);
         // Only the first of several pings: two nodes must not answer each other's without end.
         if !link.quality.is_watched(now) {
             link.hurry(now);
