@@ -53,8 +53,16 @@ fn json_output() {
         Problem::warning(Kind::Votes, "c", "d"),
         Problem::error(Kind::Names, "e", "f"),
     ];
+    let mut json = finding::json("n1", &findings, None);
+    // These fields are not released yet.
+    for finding in json["findings"].as_array_mut().unwrap() {
+        finding
+            .as_object_mut()
+            .unwrap()
+            .retain(|name, _| name != "status_level" && name != "manual");
+    }
     assert_eq!(
-        finding::json("n1", &findings, None).to_string().replace([' ', '\n'], ""),
+        json.to_string().replace([' ', '\n'], ""),
         concat!(
             r#"{"format":"quorate-doctor","version":1,"node":"n1","findings":["#,
             r#"{"level":"ok","check":"key","what":"a","advice":"","kind":"key"},"#,
@@ -70,6 +78,8 @@ fn results_between_nodes() {
     for level in ["Good", "Note", "Warning", "Problem"] {
         let recorded = format!(r#"{{"level":"{level}","check":"new","what":"a","advice":"b"}}"#);
         let received = Problem::from(serde_json::from_str::<Sent>(&recorded).unwrap());
-        assert_eq!(serde_json::to_string(&Sent::from(received)).unwrap(), recorded);
+        // An earlier release ignores the fields that follow.
+        let sent = serde_json::to_string(&Sent::from(received)).unwrap();
+        assert_eq!(sent, recorded.replace('}', r#","kind":"unknown","urgency":"watch"}"#));
     }
 }

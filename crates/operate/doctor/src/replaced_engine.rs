@@ -77,7 +77,7 @@ fn judge(installed: &Installed, accepts_files: impl FnOnce() -> bool) -> Result<
     if major < COMPATIBLE && (*is_running || !names_knet) {
         return Err(format!(
             "{cannot_join}. Stop the cluster on all nodes, set `transport: knet` in {COROSYNC_CONF} on \
-             all, and install Quorate on all before you start one (docs/install.md)"
+             all, and install Quorate on all before you start one (docs/replace-debian.md)"
         ));
     }
     match rejection {

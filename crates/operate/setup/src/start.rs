@@ -140,6 +140,7 @@ impl Start {
         };
         if let Some(names) = left(|it| matches!(it, Reply::Unreachable)) {
             print(&format!("\nssh does not reach {names}. Run this there:\n\n    {COMMAND}"));
+            print("\nIf you have done that, `quorate doctor` says why a node is not in the ring.");
         }
         if let Some(names) = left(|it| matches!(it, Reply::OtherRelease)) {
             print(&format!(

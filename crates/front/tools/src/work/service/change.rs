@@ -165,7 +165,7 @@ impl Work<'_> {
             }
             Some(_) if !watch.snapshot.can_decide() || !watch.snapshot.is_managed(name) => {
                 return Err(failed(format!(
-                    "the cluster cannot stop {name} during maintenance or without quorum; see `quorate status`"
+                    "the cluster cannot stop {name} during maintenance or without quorum, nor after a failed stop; see `quorate status`"
                 )));
             }
             Some(_) => {}
