@@ -203,7 +203,7 @@ fn failed_start(runner: &mut Runner) {
         .step("  plain crm status omits the problem in a pipe", 3, "crm status")
         .lacks(&[text])
         .check();
-    let warning = format!("warning  cluster: {text}");
+    let warning = format!("act      cluster: {text}");
     runner
         .step("quorate doctor lists the problem", 3, "quorate doctor")
         .has(&[&warning])

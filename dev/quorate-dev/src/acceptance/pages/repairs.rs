@@ -112,6 +112,11 @@ fn job_stuck(runner: &mut Runner) -> io::Result<()> {
     fail_update(runner);
     page.next(runner, "quorate jobs")?.query();
     page.next(runner, STATUS)?.query();
+    runner
+        .step("  the doctor agrees with the status, and keeps its exit status", 1, "quorate doctor")
+        .has(&["act      cluster: The planned work on", "docs/job-stuck.md", "1 problem, "])
+        .lacks(&["PROBLEM"])
+        .check();
     page.next(runner, "quorate undrain")?.change();
 
     fail_update(runner);
