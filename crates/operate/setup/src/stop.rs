@@ -23,6 +23,7 @@ use crate::reaction::Reaction;
 use crate::units::{self, COROSYNC};
 
 const REPLY_TIMEOUT: Duration = Duration::from_secs(60);
+const OWN_REPLY_TIMEOUT: Duration = Duration::from_secs(10);
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// A job may outlast its command by a few steps, as after `quorate cluster leave`.
 const JOB_TIMEOUT: Duration = Duration::from_secs(10);
@@ -127,6 +128,14 @@ impl Stop {
             )))
         })
     }
+}
+
+/// How far this node is in a stop. `None` if its service does not run, or is of an earlier release.
+pub(crate) fn state_here() -> Option<State> {
+    let mut cluster = Cluster::connect().ok()?;
+    let own = Some(cluster.own()).filter(|it| cluster.has_service(it))?;
+    let answers = cluster.ask_some(&[own], &Question::Stop(Request::Report), OWN_REPLY_TIMEOUT);
+    states(answers.ok()?).pop().map(|(_, state)| state)
 }
 
 /// What the next start would have to continue.

@@ -7,8 +7,10 @@ use admin::review::Force;
 use corosync_client::cpg::Cpg;
 use member::Error;
 use member::start::Ring;
+use member::stop::State;
 use programs::{Program, wait};
 
+use crate::stop;
 use crate::units::{self, COROSYNC, PACEMAKER};
 
 /// Runs [`start`]. Nodes of later releases call it over ssh, so it must stay.
@@ -20,11 +22,15 @@ const WAITING_UNIT: &str = "quorate-start.service";
 const CONTROLLERS: &[u8] = b"crmd\0";
 /// An engine that has just started finds the running ones within this time.
 const MERGE_TIMEOUT: Duration = Duration::from_secs(10);
+/// The last node of an interrupted stop waits 10 s for its command.
+const STOP_TIMEOUT: Duration = Duration::from_secs(30);
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
+const WAITING_INTERVAL: Duration = Duration::from_secs(1);
 const SYSTEMD_RUN_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Starts the engine, and Pacemaker either now or when the missing nodes have joined the ring.
 pub(crate) fn start(force: Force) -> Result<(), Error> {
+    wait_for_stop()?;
     units::start_engine()?;
     if base::paths::is_engine_only() {
         // The command reports on the ring, which forms meanwhile.
@@ -39,6 +45,21 @@ pub(crate) fn start(force: Force) -> Result<(), Error> {
     match wait_for(|ring| ring.awaited().is_empty())? {
         true => units::start_pacemaker(),
         false => waiting,
+    }
+}
+
+/// A stop whose command was interrupted continues, and would end the engine after this start. If it
+/// only waits for other nodes, the start of Pacemaker cancels it.
+fn wait_for_stop() -> Result<(), Error> {
+    let poll = || match stop::state_here() {
+        None | Some(State::Running | State::Failed(_)) => Break(()),
+        Some(state) => Continue(state),
+    };
+    match wait::until(STOP_TIMEOUT, POLL_INTERVAL, poll) {
+        Err(State::StoppingPacemaker) => {
+            Err(Error::NotYet("`quorate cluster stop` is still stopping the services".into()))
+        }
+        _ => Ok(()),
     }
 }
 
@@ -73,9 +94,9 @@ fn keep_waiting() -> Result<(), Error> {
 }
 
 pub(crate) fn start_when_complete() -> Result<(), Error> {
-    while !ring().is_ok_and(|it| it.awaited().is_empty()) {
-        std::thread::sleep(POLL_INTERVAL * 4);
-    }
+    wait::until_true(Duration::MAX, WAITING_INTERVAL, || {
+        ring().is_ok_and(|it| it.awaited().is_empty())
+    });
     units::start_pacemaker()
 }
 

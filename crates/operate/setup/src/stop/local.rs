@@ -12,12 +12,12 @@ use member::nodes::{self, names};
 use member::stop::{Request, State};
 use plans::prediction::whole_cluster::put_all_in_standby;
 
+use super::STOP_TIMEOUT;
 use super::barrier::Barrier;
-use super::{COROSYNC, STOP_TIMEOUT};
 use crate::machine::TOOL;
-use crate::{sbd, units};
+use crate::sbd;
+use crate::units::{self, COROSYNC, PACEMAKER};
 
-const PACEMAKER: &str = "pacemaker.service";
 /// For the other engines to stop. systemd gives them 60 s, after the units that depend on them.
 const ENGINES_TIMEOUT: Duration = Duration::from_secs(300);
 /// For the command to fetch the result, and to stop the last engine itself.

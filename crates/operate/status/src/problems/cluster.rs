@@ -129,6 +129,15 @@ pub(super) fn without_pacemaker(observed: &Observed) -> Vec<Problem> {
     found.extend(restart_pending(node, observed));
     found.extend(observed.node_job.iter().filter(|it| it.stuck).map(Finding::JobStuck));
     let mut problems: Vec<Problem> = found.iter().map(Finding::problem).collect();
+    if observed.votes.is_some() && !observed.is_engine_only && !observed.absent.is_empty() {
+        for problem in problems.iter_mut().filter(|it| it.kind == Kind::ClusterDown) {
+            problem.now = Some(format!(
+                "Corosync runs here, but the ring lacks {}. After a start of the whole cluster, \
+                 Pacemaker waits until you have run the command there, or here with --force.",
+                super::names(&observed.absent)
+            ));
+        }
+    }
     // `quorate maintain` needs Pacemaker.
     for problem in problems.iter_mut().filter(|it| it.kind == Kind::RestartPending) {
         problem.help =

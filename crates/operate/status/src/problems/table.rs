@@ -215,7 +215,7 @@ impl Finding<'_> {
             Finding::NodeStandby { node, after_failure: false } => {
                 row(Watch, Kind::NodeStandby, on(node), format!("{node} is in standby."))
                     .help("Set it online when the work is done.")
-                    .command("crm node online", Some(node))
+                    .command("quorate undrain", Some(node))
             }
             Finding::NodeStandby { node, after_failure: true } => {
                 row(Watch, Kind::NodeStandby, on(node), format!("{node} is in standby after a resource failed."))
