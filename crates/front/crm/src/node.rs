@@ -5,6 +5,7 @@ use std::time::Duration;
 use admin::attributes::{Attributes, Lifetime, NodeMode};
 use admin::cluster::Cluster;
 use admin::nvpairs::{AttributeError, Found, Selector};
+use admin::review::Rehearsal;
 use admin::source::{CibLocation, OpenMode};
 use cib::presence::MembershipAttr;
 use plans::Op;
@@ -13,6 +14,7 @@ use programs::wait;
 use crate::builtin;
 use crate::commands::NodeCmd as Cmd;
 use crate::console;
+use crate::live;
 use crate::node_attributes::{TOOL, report, with_attributes};
 use crate::outcome::Outcome;
 use crate::overrides;
@@ -82,7 +84,7 @@ fn set_modes(shell: &mut Shell, cmd: Cmd, name: &str, args: &[String]) -> Outcom
 
 /// Checks all names before the first node is changed. `--all` omits remote nodes, as in crmsh.
 fn several_nodes(location: &CibLocation, named: &[&str]) -> Result<Vec<String>, String> {
-    let cib = crate::live::read(location)?;
+    let cib = live::read(location)?;
     if named == ["--all"] {
         return Ok(crate::nodes::merge_node_lists(Some(&cib), None));
     }
@@ -124,7 +126,7 @@ fn remove_overrides(shell: &mut Shell, op: &Op, until_reboot: bool) -> Outcome {
                 all.delete(name).map(drop)
             })
         }
-        Op::Maintenance { node, .. } if shell.options.force || crate::live::is_attended() => {
+        Op::Maintenance { node, .. } if shell.options.force || live::is_attended() => {
             let cluster = Cluster::open(&shell.location, TOOL).map_err(|error| error.report());
             let done = cluster.and_then(|cluster| {
                 let found = overrides::of_node_maintenance(&cluster, node, shell.options);
@@ -148,6 +150,18 @@ fn remove_overrides(shell: &mut Shell, op: &Op, until_reboot: bool) -> Outcome {
 fn set_mode(shell: &mut Shell, name: &str, words: &[&str]) -> Outcome {
     let Some((op, options)) = Op::of_shell(words) else { return crate::usage("node", name) };
     let (node, verb) = (words[2], if matches!(op, Op::Ready { .. }) { "ready" } else { name });
+    if matches!(op, Op::Ready { .. })
+        && let Ok(before) = live::read(&shell.location)
+    {
+        let consent = live::consent(&shell.location, shell.options.force.into());
+        let mut rehearsal = Rehearsal::new(before.into(), consent);
+        // If it fails on the copy, the real request reports the error.
+        let _ = op.run_on_node(&mut rehearsal.copy, TOOL, options);
+        if rehearsal.permit().is_err() {
+            console::error(&format!("node.{verb}: nothing was changed"));
+            return Outcome::Failed;
+        }
+    }
     let source = shell.location.open(TOOL, OpenMode::ReadWrite).map_err(AttributeError::NoCib);
     let done = source.and_then(|mut source| op.run_on_node(&mut source, TOOL, options));
     if let Err(AttributeError::NoNode(_)) = done {

@@ -169,7 +169,7 @@ impl Cluster {
 
     /// Makes [`Cluster::change`] refuse what [`crate::review`] refuses. That is worth its cost
     /// only if `resource` contains a fence device or an agent whose parameters are checked, or if
-    /// the attribute `name` is a time.
+    /// the attribute `name` is a time, or can end a maintenance.
     pub fn guard(&mut self, resource: &str, name: Option<&str>, consent: Consent) {
         let sched = &self.view.sched;
         let is_checked =
@@ -178,7 +178,8 @@ impl Cluster {
             .configured_as(resource)
             .is_ok_and(|rsc| sched.leaves(sched.top_of(rsc, true)).iter().any(is_checked));
         let is_time = name.is_some_and(|name| cib::invalid::TIMES.contains(&name));
-        self.rehearsal = ((has_checked || is_time)
+        let manages = matches!(name, Some("maintenance" | "is-managed"));
+        self.rehearsal = ((has_checked || is_time || manages)
             && !matches!(consent, Consent::Force(Force::Yes)))
         .then(|| Rehearsal::new(self.view.cib.clone(), consent));
     }

@@ -169,8 +169,13 @@ impl Review {
 
     /// Returns the findings that are still to be reported, if the change may be written.
     pub fn permit(mut self, consent: impl Into<Consent>) -> Result<Review, Refusal> {
+        let consent = consent.into();
+        if matches!(consent, Consent::Force(Force::No)) {
+            // Such callers have a forecast, which refuses every fencing.
+            self.0.retain(|it| it.kind != Kind::UnintendedStop);
+        }
         let obstacles = self.obstacles();
-        match consent.into() {
+        match consent {
             Consent::Force(Force::Yes) => Ok(self),
             _ if obstacles.is_empty() => Ok(self),
             Consent::Ask(ask) if obstacles == self.dangers() && ask(&obstacles) => {

@@ -257,14 +257,34 @@ fn a_move_takes_the_old_syntax_and_moves_nothing_else() {
     assert_eq!((status, text.matches("  stop ").count()), (0, 1), "{text}");
 }
 
-#[test]
-fn apply_refuses_a_change_that_gets_a_node_fenced() {
-    let cluster = Cluster::new("fence", 3, &[POWER, APP, "location home app 5: n3"]);
-    cluster.load("property maintenance-mode=true");
-    // Its cluster was stopped in maintenance, so app still runs there.
+/// The cluster on n3 was stopped after `begin`, so app still runs there.
+fn stopped_in_maintenance(name: &str, begin: &str) -> Cluster {
+    let cluster = Cluster::new(name, 3, &[POWER, APP, "location home app 5: n3"]);
+    cluster.succeed(begin);
     let down = "<node_state id='3' in_ccm='false' crmd='offline' join='down' expected='down'/>";
     std::fs::write(cluster.0.join("down.xml"), down).unwrap();
     cluster.succeed("cibadmin --modify --scope status --xml-file down.xml");
+    cluster
+}
+
+#[test]
+fn crm_names_the_fencing_at_each_end_of_a_maintenance() {
+    for (begin, end) in [
+        ("configure property maintenance-mode=true", "configure property maintenance-mode=false"),
+        ("maintenance on", "maintenance off"),
+        ("maintenance on app", "maintenance off app"),
+        ("resource maintenance app on", "resource maintenance app off"),
+        ("resource unmanage app", "resource manage app"),
+        ("node maintenance n3", "node ready n3"),
+    ] {
+        let cluster = stopped_in_maintenance(&end.replace(' ', "-"), &format!("crm {begin}"));
+        cluster.expect(&format!("crm {end}"), 0, "the cluster fences n3");
+    }
+}
+
+#[test]
+fn apply_refuses_a_change_that_gets_a_node_fenced() {
+    let cluster = stopped_in_maintenance("fence", "crm configure property maintenance-mode=true");
     cluster.write("property maintenance-mode=false");
     cluster.expect(
         "apply --plan file.crm",
