@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use admin::source::CibLocation;
 use cli::{Command, flag, operands};
+use plans::{Host, Local};
 use programs::{Cause, Program};
 use status::jobs::turn::{Holder, Stage};
 use status::model::NodeKind;
@@ -118,7 +119,10 @@ fn perform(work: &mut Work, words: &[String]) -> Result<(), Fail> {
         }
         Err(error) => error.to_string(),
     };
-    Err(give_up(work, &why))
+    let fail = give_up(work, &why);
+    // The program may have removed what a service needs, so the status must not call the node ready.
+    Local(CibLocation::local()).readiness(true);
+    Err(fail)
 }
 
 /// Records the failure in the turn. `why` is a clause.
