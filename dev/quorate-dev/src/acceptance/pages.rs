@@ -304,7 +304,13 @@ fn last_but_one(runner: &mut Runner, _: &Example) -> io::Result<String> {
 
 fn without_devices(_: &mut Runner, example: &Example) -> io::Result<String> {
     let option = "crm_attribute -n stonith-enabled -v";
-    Ok(format!("{option} true; {}; {option} false", example.command))
+    // Without a resource that waits, the level would be `watch`.
+    let waiting = "--scope resources --xml-text \
+                   '<primitive id=\"waiting\" class=\"ocf\" provider=\"pacemaker\" type=\"Dummy\"/>'";
+    Ok(format!(
+        "{option} true; cibadmin --create {waiting}; {}; cibadmin --delete {waiting}; {option} false",
+        example.command
+    ))
 }
 
 /// Creates a document that exceeds the IPC limit even when compressed.

@@ -188,9 +188,10 @@ fn no_quorum(runner: &mut Runner) -> io::Result<()> {
     for _each_node in 1..=3 {
         page.next(runner, STATUS)?.query();
     }
-    page.next(runner, "quorate cluster start")?.change();
     page.next(runner, "scp")?.instead("cp /run/lab/authkey /etc/corosync/authkey").change();
     page.next(runner, "crm cluster restart")?.change();
+    await_status(runner, "2 online");
+    page.next(runner, "quorate cluster start")?.change();
     await_status(runner, "Nodes: 3 online");
     await_idle(runner);
 
