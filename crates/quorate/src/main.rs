@@ -130,7 +130,7 @@ fn main() {
             let near = base::spelling::nearest(&name, applets.iter().map(|applet| applet.name));
             let near = near.map(|near| format!(". Did you mean `{near}`?")).unwrap_or_default();
             eprintln!(
-                "quorate: no command `{name}`; `quorate --help-all` lists the commands{near}"
+                "quorate: no command `{name}`; `quorate --help` lists the commands that most users need, and `quorate --help-all` the others{near}"
             );
             exit(CrmExit::Usage.code());
         }
