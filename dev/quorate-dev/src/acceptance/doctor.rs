@@ -207,7 +207,7 @@ fn the_timeout_is_changed(runner: &mut Runner) {
     runner
         .step("another node warns about the token delay", 1, "quorate doctor")
         .any_status()
-        .has(&["warning*token: the timeout of 3000 ms is", "--apply*and removes totem.consensus"])
+        .has(&["watch*token: the timeout of 3000 ms is", "--apply*and removes totem.consensus"])
         .eventually()
         .check();
     await_links(runner);
