@@ -13,7 +13,7 @@ use crate::rules::{RuleInput, unpack_blocks};
 use crate::text::{parse_bool, parse_interval};
 
 /// `interval` is in milliseconds, and `op` is the configured `op` element. The result always has a
-/// `timeout` in milliseconds, by default 20 s.
+/// `timeout` in milliseconds.
 pub(crate) fn action_meta(
     state: &Cluster,
     rsc: RscIx,
@@ -63,12 +63,19 @@ pub(crate) fn action_meta(
         .get("timeout")
         .and_then(|t| crate::text::parse_ms(t))
         .filter(|ms| *ms > 0)
-        .unwrap_or(20_000)
+        .unwrap_or_else(|| default_timeout_ms(state, rsc, task))
         .min(i64::from(i32::MAX));
     meta.insert("timeout".into(), eco_format!("{timeout}"));
     validate_on_fail(state, rsc, task, interval, op, &mut meta);
     normalize_start_delay(state, interval, &mut meta);
     meta
+}
+
+/// Pacemaker's is always 20 s. But systemd gives a unit 90 s to stop, and a stop that times out gets
+/// the node fenced. A file is evaluated as Pacemaker does.
+fn default_timeout_ms(state: &Cluster, rsc: RscIx, task: &str) -> i64 {
+    let is_unit = matches!(state.agent(rsc).0, "systemd" | "service");
+    if task == "stop" && is_unit && state.feature_set.is_some() { 100_000 } else { 20_000 }
 }
 
 /// The timeout of an operation that does not recur.

@@ -25,4 +25,5 @@ mod settle;
 mod simulate;
 mod status_text;
 mod trace;
+mod unit_timeouts;
 mod values;
