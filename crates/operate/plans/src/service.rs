@@ -15,6 +15,7 @@ use std::path::Path;
 
 use admin::review::Force;
 use cib::document::primitives;
+use cib::settings::{FENCING_ENABLED, Values};
 use scheduler::ClusterState;
 use status::model::NodeReadiness;
 use status::secrets::Secrets;
@@ -84,6 +85,10 @@ pub(crate) fn plan(
     {
         require_program(&parts)?;
     }
+    if force == Force::No && Parts::of(&snapshot.cib, name).is_none_or(|it| it.mount != parts.mount)
+    {
+        require_fencing(&snapshot.cib, &parts)?;
+    }
     if !snapshot.can_decide() {
         return Err(refused("The cluster has no quorum or no DC; see `quorate status`."));
     }
@@ -110,6 +115,23 @@ pub(crate) fn plan(
         found.warnings.extend(Relocation::begin(snapshot, &mut cib, name, &host.owner())?);
     }
     Ok((cib, found.warnings))
+}
+
+/// Without fencing, a partition mounts a disk that a lost node may still write to.
+fn require_fencing(cib: &Element, parts: &Parts) -> Result<()> {
+    let disk = parts.mount.as_deref().and_then(Mount::parse).filter(Mount::is_on_disk);
+    let Some(disk) = disk.filter(|_| !Values::without_rules(cib).get(&FENCING_ENABLED)) else {
+        return Ok(());
+    };
+    let mut error = refused(format!(
+        "Fencing is off, so after a network failure two nodes can mount {}, which destroys its \
+         data. Nothing was changed.",
+        disk.device
+    ));
+    error.more.needs_force = true;
+    Err(error.with_help(
+        "Set up fencing first, with `quorate cluster add-fence`. An administrator can also force this.",
+    ))
 }
 
 /// The nodes would take the path of a page for a missing program, and advise installing it.

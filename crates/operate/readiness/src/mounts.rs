@@ -8,7 +8,7 @@ use agents::units::Units;
 use plans::service::Mount;
 use programs::Program;
 use serde::Deserialize;
-use status::readiness::CheckResult::Fails;
+use status::readiness::CheckResult::{Fails, Risk};
 use status::readiness::Note;
 
 use crate::checker::device_path;
@@ -125,6 +125,17 @@ impl<'a> NewMount<'a> {
         })
     }
 
+    /// A warning if the mount would hide files. They may be the data, or a package's empty database.
+    pub fn hidden_files(&self) -> Option<Note> {
+        (self.own.as_ref() != Some(&self.folder)).then_some(())?;
+        std::fs::read_dir(&self.folder).ok()?.next()?.ok()?;
+        let Mount { device, folder, .. } = self.mount;
+        Some(Risk.note(format!(
+            "the mount hides the files in {folder}; if the service needs them, copy them to \
+             {device} first"
+        )))
+    }
+
     /// The reasons to refuse it, and the errors of the checks that gave no answer.
     pub fn conflicts(&self, units: Option<&Units>) -> (Vec<Note>, Vec<Note>) {
         let listed = |file: &Path, effect: &str| {
@@ -167,6 +178,17 @@ mod tests {
         Program::new("mkfs.ext3").arg("-q").arg(disk.path()).text(TIMEOUT * 6).unwrap();
         assert!(refusal("xfs").unwrap().text.contains("contains ext3, not xfs"));
         assert_eq!(["ext3", "ext4", "auto"].map(refusal), [None, None, None]);
+    }
+
+    #[test]
+    fn files_below_a_new_mount_are_reported() {
+        let folder = tempfile::tempdir().unwrap();
+        let text = format!("/dev/sdz:{}:ext4", folder.path().display());
+        let note = |own| NewMount::new(Mount::parse(&text).unwrap(), own).hidden_files();
+        assert_eq!(note(None), None);
+        std::fs::write(folder.path().join("data"), "").unwrap();
+        assert!(note(None).unwrap().text.starts_with("the mount hides the files in"));
+        assert_eq!(note(Mount::parse(&text)), None);
     }
 
     #[test]

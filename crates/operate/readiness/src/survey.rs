@@ -84,7 +84,11 @@ fn answer(round: &Round, question: &Question) -> Option<Survey> {
         // With roles, the draft lacks the mount.
         let member = members.clone().find(|it| it.kind() == "Filesystem").or(members.next());
         match member {
-            Some(it) => survey.found.resources.entry(it.id().into()).or_default().extend(errors),
+            Some(it) => {
+                let notes =
+                    errors.into_iter().chain(is_trusted.then(|| new.hidden_files()).flatten());
+                survey.found.resources.entry(it.id().into()).or_default().extend(notes);
+            }
             None => survey.refusals.extend(errors),
         }
     }

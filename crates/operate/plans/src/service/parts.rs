@@ -108,6 +108,12 @@ impl Mount<'_> {
         (!device.is_empty() && folder.starts_with('/') && !kind.is_empty() && !kind.contains('/'))
             .then_some(Mount { device, folder, kind })
     }
+
+    /// Whether the device is a disk or an image of one, and not a share or memory.
+    pub fn is_on_disk(&self) -> bool {
+        let is_share = self.device.starts_with("//") || self.device.contains(":/");
+        !is_share && (self.device.starts_with(['/', '-']) || self.device.contains('='))
+    }
 }
 
 pub(super) fn readiness_of(primitive: &Element) -> Option<&Element> {
