@@ -47,30 +47,20 @@ pub fn restart(
     request: &Restart<'_>,
     on_progress: OnProgress<'_>,
 ) -> Result<(), AdminError> {
-    let Plan { temporary_stop, before, baseline, while_stopped, stops } =
-        Plan::of(cluster, request)?;
+    let plan = Plan::of(cluster, request)?;
+    let Plan { temporary_stop, while_stopped, stops, .. } = &plan;
     let names: Vec<String> = stops.iter().map(|(rsc_id, _)| rsc_id.to_string()).collect();
     let begun = temporary_stop.begin(cluster, on_progress);
     let stopped = begun.and_then(|()| {
         on_progress(Progress::Stopping { resources: names.clone() });
         let is_pending =
             |now: &InstanceCounts, place: &ResourceOnNode| now.at(place) > while_stopped.at(place);
-        wait(cluster, request, &stops, is_pending, AdminError::StillRunning)
+        wait(cluster, request, stops, is_pending, AdminError::StillRunning)
     });
     temporary_stop.end(cluster, on_progress)?;
     stopped?;
     on_progress(Progress::Starting { resources: names });
-    // Expect only as many instances as ran before and would also run without the restart.
-    let is_missing = |now: &InstanceCounts, (rsc_id, _): &ResourceOnNode| {
-        now.total(rsc_id) < before.total(rsc_id).min(baseline.total(rsc_id))
-    };
-    wait(cluster, request, &stops, is_missing, AdminError::NotStarted)?;
-    wait_idle::until_idle(
-        &mut cluster.source,
-        cluster.tool,
-        request.deadline,
-        request.is_interrupted,
-    )
+    plan.await_start(cluster, request)
 }
 
 /// The resources that a restart would stop and start, each with its node. Changes nothing.
@@ -202,8 +192,10 @@ fn scheduler_input(view: &View) -> scheduler::Input {
 }
 
 /// The predicted effect of a restart.
-struct Plan {
+pub struct Plan {
     temporary_stop: TemporaryStop,
+    /// The requested primitives and bundles that stop, for a caller that stops them itself.
+    pub stopping_parts: Vec<String>,
     /// The current placement.
     before: InstanceCounts,
     /// The placement that the cluster would reach without the restart.
@@ -215,7 +207,9 @@ struct Plan {
 }
 
 impl Plan {
-    fn of(cluster: &Cluster, request: &Restart<'_>) -> Result<Plan, AdminError> {
+    /// # Errors
+    /// The resource is not running, or the cluster would not stop it.
+    pub fn of(cluster: &Cluster, request: &Restart<'_>) -> Result<Plan, AdminError> {
         let (temporary_stop, parts) = TemporaryStop::for_restart(cluster, request)?;
         let before = InstanceCounts::of(&cluster.view.sched.placement());
         let mut copy = cluster.in_memory()?;
@@ -227,7 +221,35 @@ impl Plan {
         if !stops.iter().any(|(rsc_id, _)| parts.contains(rsc_id)) {
             return Err(AdminError::Unstoppable(request.resource.to_owned()));
         }
-        Ok(Plan { temporary_stop, before, baseline, while_stopped, stops })
+        let requested = cluster.config_id(cluster.configured_as(request.resource)?);
+        let requested = cluster.configured(&requested).into_iter();
+        let stopping_parts = (requested.flat_map(|it| iter::once(it).chain(it.descendants())))
+            .filter(|it| it.name() == "bundle" || stops.iter().any(|(id, _)| it.id() == Some(id)))
+            .filter_map(|it| Some(it.id()?.to_owned()));
+        let stopping_parts = Vec::from_iter(BTreeSet::from_iter(stopping_parts));
+        Ok(Plan { temporary_stop, stopping_parts, before, baseline, while_stopped, stops })
+    }
+
+    /// Call it when nothing keeps the resource stopped any more. Returns when the cluster is idle.
+    ///
+    /// # Errors
+    /// A resource has not started again.
+    pub fn await_start(
+        &self,
+        cluster: &mut Cluster,
+        request: &Restart<'_>,
+    ) -> Result<(), AdminError> {
+        // Expect only as many instances as ran before and would also run without the restart.
+        let is_missing = |now: &InstanceCounts, (rsc_id, _): &ResourceOnNode| {
+            now.total(rsc_id) < self.before.total(rsc_id).min(self.baseline.total(rsc_id))
+        };
+        wait(cluster, request, &self.stops, is_missing, AdminError::NotStarted)?;
+        wait_idle::until_idle(
+            &mut cluster.source,
+            cluster.tool,
+            request.deadline,
+            request.is_interrupted,
+        )
     }
 }
 
@@ -520,6 +542,15 @@ mod tests {
             ("m", Some("n1"), &["s n1"]),
         ] {
             assert_eq!(stops(resource, node).unwrap(), want, "{resource} {node:?}");
+        }
+    }
+
+    #[test]
+    fn a_job_stops_only_the_requested_parts() {
+        for (resource, parts) in [("g", &["a", "b", "c"][..]), ("b", &["b"]), ("m", &["s"])] {
+            let deadline = Instant::now();
+            let request = Restart { resource, node: None, deadline, is_interrupted: &|| false };
+            assert_eq!(Plan::of(&cluster(), &request).unwrap().stopping_parts, parts);
         }
     }
 

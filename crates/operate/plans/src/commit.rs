@@ -89,6 +89,17 @@ pub fn stop_first(
     force: Force,
 ) -> Result<Written> {
     require_permission(host, (real, wanted))?;
+    let (begun, cib) = first_write(host, stops, (real, wanted), force);
+    Ok(Written { number: store(host, real, (real, &cib))?, deletion: Some(begun) })
+}
+
+/// The deletion, and the CIB that begins it. That has the job, if the caller can store it.
+pub(crate) fn first_write(
+    host: &dyn Host,
+    stops: Vec<String>,
+    (real, wanted): (&Element, &Element),
+    force: Force,
+) -> (Begun, Element) {
     let snapshot = ClusterSnapshot::new(real.clone(), host.voters(), &host.secrets(&[real]));
     let timeout_s = Limits::default().timeout_s;
     let (deletion, marked) = Deletion::begin(&snapshot, (stops, wanted), force, timeout_s);
@@ -105,8 +116,7 @@ pub fn stop_first(
         && is_private
         && is_allowed(&with_job)
         && (!cib::acl::is_enabled(real) || is_allowed(&changed_with_job));
-    let number = store(host, real, (real, if is_stored { &with_job } else { &marked }))?;
-    Ok(Written { number, deletion: Some(Begun { deletion, is_stored }) })
+    (Begun { deletion, is_stored }, if is_stored { with_job } else { marked })
 }
 
 /// Adds the job to the change itself, so that no failure can separate the two.

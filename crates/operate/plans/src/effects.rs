@@ -1,12 +1,12 @@
 //! Sends the requests of a plan that are not changes of the configuration.
 
-use crate::{FenceAction, Host, Op, Options, commands};
+use crate::{FenceAction, Host, Op, Options, commands, jobs};
 use std::time::{Duration, Instant};
 
 use admin::attributes::{self, Lifetime};
 use admin::cluster::Cluster;
 use admin::nvpairs::Selector;
-use admin::restart::{self, Restart};
+use admin::restart::Restart;
 use pacemaker_client::fenced::{Fence, Fenced, options};
 
 /// The client name for requests to the controller and the attribute manager.
@@ -52,7 +52,7 @@ pub fn perform_until(
         Effect::Restart { resource } => {
             let deadline = Instant::now() + RESTART_TIMEOUT;
             let request = Restart { resource, node: None, deadline, is_interrupted };
-            restart::restart(&mut cluster()?, &request, &mut |_| {}).map_err(|error| {
+            jobs::restart::perform(host, &mut cluster()?, &request).map_err(|error| {
                 format!(
                     "The restart of {resource} failed: {error}. `quorate explain {resource}` \
                      shows where the resource runs now, or why it does not run"

@@ -6,7 +6,7 @@
 //! | module | job |
 //! |---|---|
 //! | [`trial`] | reverts a change that stops a service |
-//! | [`deletion`] | stops resources before a change deletes them |
+//! | [`deletion`] | stops resources before a change deletes them, or for a restart |
 //! | [`relocation`] | removes the constraint of a move |
 //! | [`unit_tasks`] | runs `systemctl` on the nodes |
 //! | [`failover_test`] | moves a service through all nodes |
@@ -25,6 +25,7 @@ pub mod deletion;
 pub mod failover_test;
 pub mod push;
 pub mod relocation;
+pub(crate) mod restart;
 mod snapshot;
 pub mod stops;
 pub mod takeover;

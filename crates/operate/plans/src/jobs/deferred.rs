@@ -49,7 +49,13 @@ impl Deferred {
     }
 
     pub fn summary(&self) -> String {
-        format!("The change follows the stop of {}.", self.stops.names())
+        let then = if self.is_restart() { "start" } else { "change" };
+        format!("The {then} follows the stop of {}.", self.stops.names())
+    }
+
+    /// Whether the job only stops the resources, and then lets them start again.
+    pub fn is_restart(&self) -> bool {
+        self.before == self.after
     }
 
     /// `None` if a later change conflicts.
@@ -85,6 +91,7 @@ impl Deferred {
     pub fn failure(&self, why: Option<String>) -> String {
         let why =
             why.unwrap_or("Its job was cancelled, or another change has prevented it.".into());
-        format!("The change was not made. {why} The cluster may run {} again.", self.stops.names())
+        let result = if self.is_restart() { "" } else { "The change was not made. " };
+        format!("{result}{why} The cluster may run {} again.", self.stops.names())
     }
 }

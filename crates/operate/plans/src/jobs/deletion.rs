@@ -96,6 +96,16 @@ impl Begun {
     /// # Errors
     /// The change was abandoned, the stops are overdue, or the connection is lost.
     pub fn follow(&self, watch: &mut Watch, waiting: &mut dyn FnMut(&str)) -> Result<()> {
+        self.follow_until(watch, waiting, &|| false)
+    }
+
+    /// Like [`follow`](Self::follow). Once `is_interrupted` holds, it abandons the change.
+    pub(crate) fn follow_until(
+        &self,
+        watch: &mut Watch,
+        waiting: &mut dyn FnMut(&str),
+        is_interrupted: &dyn Fn() -> bool,
+    ) -> Result<()> {
         let (deletion, change) = (&self.deletion, &self.deletion.0);
         let (mut why, mut is_written) = (None, false);
         while !is_written {
@@ -105,7 +115,10 @@ impl Begun {
                     .with_help("`quorate status` shows why, and `quorate jobs` what is left."));
             }
             if !self.is_stored || deletion.is_stored(&watch.snapshot.cib) {
-                let next = change.next(&watch.snapshot);
+                let next = match is_interrupted() {
+                    true => Next::Abandon("The command was interrupted.".into()),
+                    false => change.next(&watch.snapshot),
+                };
                 if let Next::Abandon(it) = &next {
                     why = Some(it.clone());
                 }
@@ -125,7 +138,8 @@ impl Begun {
             }
             watch.update()?;
         }
-        match change.is_committed(&watch.snapshot.cib) {
+        // A restart has no change by which to recognize that it was abandoned.
+        match change.is_committed(&watch.snapshot.cib) && !(change.is_restart() && why.is_some()) {
             true => Ok(()),
             false => Err(Error::new(ErrorKind::Conflict, change.failure(why))),
         }

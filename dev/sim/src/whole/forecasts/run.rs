@@ -2,7 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use ::admin::cluster::Cluster;
 use ::admin::history::timeline::Timeline;
+use ::admin::restart::{self, Restart};
 use ::admin::review::Force;
 use cib::journal::Journal;
 use cib::merge;
@@ -224,13 +226,15 @@ impl Run {
         }
     }
 
-    /// Mirrors `admin::restart::restart`.
+    /// Mirrors `plans::jobs::restart`.
     fn restart(&mut self, resource: &str) {
-        let before = self.site.snapshot().unwrap().cib.clone();
-        self.write(::admin::restart::while_stopped(&before, resource).unwrap());
-        self.site.await_idle();
-        let mut cib = self.site.snapshot().unwrap().cib.clone();
-        cib.child_or_new("configuration").clone_from(before.child("configuration").unwrap());
+        let snapshot = self.site.snapshot().unwrap();
+        let cluster = Cluster::of_document(snapshot.cib.clone().into(), "sim").unwrap();
+        let deadline = std::time::Instant::now();
+        let request = Restart { resource, node: None, deadline, is_interrupted: &|| false };
+        let parts = restart::Plan::of(&cluster, &request).unwrap().stopping_parts;
+        let (job, mut cib) = Deletion::begin(snapshot, (parts, &snapshot.cib), Force::No, 600);
+        job.store_as(&mut cib, "root", snapshot.now);
         self.write(cib);
     }
 

@@ -1,6 +1,6 @@
 //! Performs the effects of a plan while the command follows the cluster.
 //!
-//! A restart keeps the service stopped by a setting, which it must remove however the command ends.
+//! A restart keeps the service stopped by a setting, which it removes if a signal ends the command.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

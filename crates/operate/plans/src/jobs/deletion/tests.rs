@@ -186,3 +186,19 @@ fn an_export_has_no_marks() {
     };
     assert_eq!(export(&begun(&old, &only(&old, ""))), export(&old));
 }
+
+#[test]
+fn the_nodes_finish_a_restart_without_its_command() {
+    let cib = cluster(GROUP);
+    let parts = vec!["db".to_owned(), "disk".to_owned()];
+    let (job, mut marked) = Deletion::begin(&snapshot(&cib), (parts, &cib), Force::No, 600);
+    job.store_as(&mut marked, "root", Time::now());
+    assert_eq!(job.summary(), "The start follows the stop of db and disk.");
+    assert!(matches!(job.next(&snapshot(&marked)), Step::Wait(_)));
+    let stopped = snapshot(&settled(&marked, &[]));
+    assert!(stopped.model.resource("db").unwrap().instances.is_empty());
+    let idle = ClusterSnapshot { idle_for: Some(Duration::from_secs(1)), ..stopped };
+    let Step::Change(_, end) = job.next(&idle) else { panic!("the restart does not end") };
+    assert_eq!(end.child("configuration"), cib.child("configuration"));
+    assert!(!jobs::has_any(&end));
+}
