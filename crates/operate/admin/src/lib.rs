@@ -24,6 +24,7 @@ pub mod moves;
 pub mod node_job;
 pub mod nodes;
 pub mod nvpairs;
+mod option_names;
 pub mod params;
 pub mod password;
 pub mod plan;

@@ -112,6 +112,7 @@ impl Review {
             });
         }
         review.0.extend(local_dates(before, after));
+        review.0.extend(crate::option_names::ignored_by_a_node(before, after));
         let mut changed = before.clone();
         if let Some(configuration) = after.child("configuration") {
             changed.child_or_new("configuration").clone_from(configuration);
