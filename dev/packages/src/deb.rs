@@ -11,9 +11,9 @@ use std::path::Path;
 use md5::{Digest, Md5};
 
 use crate::release::{self, Release};
-use crate::scripts;
 use crate::table::{PACKAGES, PROGRAM, Package};
 use crate::tree::{Content, File, gzipped, required_glibc};
+use crate::{apt_hook, scripts};
 
 /// Writes the packages and their index to `folder`. Returns the packages' file names.
 pub fn write_all(tree: &[File], release: &Release, folder: &Path) -> io::Result<Vec<String>> {
@@ -22,6 +22,9 @@ pub fn write_all(tree: &[File], release: &Release, folder: &Path) -> io::Result<
     for package in PACKAGES {
         let mut files = documents(package, release)?;
         files.extend(tree.iter().filter(|file| package.has(&file.path)).cloned());
+        if package.name == PROGRAM {
+            files.extend(apt_hook::files());
+        }
         for path in package.conffiles() {
             let missing = || io::Error::other(format!("the tree lacks {path}; run `make packed`"));
             files.push(tree.iter().find(|file| file.path == path).ok_or_else(missing)?.clone());

@@ -1,6 +1,7 @@
 //! Builds Debian or RPM packages from an installed tree, with no other tool than `strip`:
 //! `packages deb|rpm TREE FOLDER [REVISION]`.
 
+mod apt_hook;
 mod architecture;
 mod conffiles;
 mod deb;

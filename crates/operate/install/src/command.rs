@@ -47,6 +47,7 @@ pub fn commands() -> [Command; 2] {
             "for packages: create only these settings if they are missing",
         ),
         flag("check", ' ', "only check that this release can take over this node"),
+        flag("force", 'f', "also overwrite files of the distribution's packages"),
         // For the lab, whose trees are in memory.
         flag("one-copy", ' ', "").hide(true),
     ];
@@ -79,6 +80,7 @@ struct Args {
     now: bool,
     no_files: bool,
     check: bool,
+    force: bool,
     one_copy: bool,
     settings: Option<Vec<PathBuf>>,
 }
@@ -91,6 +93,7 @@ fn read_args(parsed: &Parsed) -> Result<Args, String> {
         now: parsed.has("now"),
         no_files: parsed.has("no-files"),
         check: parsed.has("check"),
+        force: parsed.has("force"),
         one_copy: parsed.has("one-copy"),
         settings: parsed.value("settings").map(|list| {
             list.split(',').filter(|path| !path.is_empty()).map(PathBuf::from).collect()
@@ -178,7 +181,7 @@ fn do_install(args: &Args, product: &Product) -> io::Result<()> {
     let enable: Vec<&str> = args.enable.iter().map(|name| unit_of(name)).collect();
     let selection = Selection::new(&root, &prefix, &entries, args.settings.as_deref(), &enable)?;
     if !args.no_files {
-        put_files(&root, &prefix, &entries, machine.as_ref())?;
+        put_files(args, (&root, &prefix), &entries, machine.as_ref())?;
     }
     let Some(machine) = machine else {
         if !args.no_files {
@@ -258,8 +261,8 @@ fn check(entries: &[Entry], product: &Product) -> io::Result<()> {
 }
 
 fn put_files(
-    root: &Path,
-    prefix: &Prefix,
+    args: &Args,
+    (root, prefix): (&Path, &Prefix),
     entries: &[Entry],
     machine: Option<&Machine>,
 ) -> io::Result<()> {
@@ -269,6 +272,14 @@ fn put_files(
         replaced = files::conflicting_files(root, prefix, entries)?;
     }
     let owners = machine.map(|machine| machine.owners(&replaced)).unwrap_or_default();
+    let owners = Vec::from_iter(owners.into_iter().filter(|_| prefix.is_default())).join(", ");
+    if !owners.is_empty() && !args.force {
+        return Err(io::Error::other(format!(
+            "the packages {owners} have files that this would overwrite, and their next update or \
+             removal would break the installation. Nothing was replaced. Install Quorate's own \
+             packages instead (`make deb`, `make rpm`), or run `quorate install --force`"
+        )));
+    }
     let running = machine.map(|m| m.running(&["corosync", "pacemaker"])).unwrap_or_default();
     let done = files::put(root, prefix, entries, &program::source()?)?;
     machine.iter().for_each(|it| it.relabel(&done.changed));
@@ -281,13 +292,11 @@ fn put_files(
     );
     print_list("kept your settings", &paths(&settings::existing(root, entries)));
     print_list("kept files installed by other software or changed by you", &paths(&done.foreign));
-    if prefix.is_default() && !owners.is_empty() {
-        let names: Vec<String> = owners.into_iter().collect();
+    if !owners.is_empty() {
         println!(
-            "Files of the packages {} were replaced. Updating or removing those packages will \
+            "Files of the packages {owners} were replaced. Updating or removing those packages will \
              break this installation. To avoid that, install Quorate's own packages (`make deb`, \
-             `make rpm`).",
-            names.join(", ")
+             `make rpm`)."
         );
     }
     if !running.is_empty() && done.changed.contains(&prefix.program()) {
