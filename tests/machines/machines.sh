@@ -25,7 +25,7 @@ SYSTEM=systemd,systemd-sysv
 # Packages that machines can install without a network.
 DEBS=(corosync corosync-qdevice corosync-qnetd pacemaker pacemaker-cli-utils crmsh pcs resource-agents fence-agents sbd
     dbus iproute2 procps psmisc logrotate rpm postgresql keepalived nginx unattended-upgrades
-    resource-agents-paf redis-server augeas-tools haproxy apache2 mariadb-server kmod postfix acl)
+    resource-agents-paf redis-server augeas-tools haproxy apache2 mariadb-server kmod postfix acl openssh-server)
 [ "$SUITE" = bookworm ] || DEBS+=(fence-agents-common fence-agents-sbd)
 
 machines_possible() {

@@ -130,7 +130,7 @@ fn stop_all(location: &CibLocation, cluster: &Nodes, nodes: &[String]) -> bool {
     let [running, absent] = [&checked.running, &checked.absent]
         .map(|all| Vec::from_iter(all.iter().map(|it| it.name.clone())));
     announce_stop(&running);
-    if let Err(why) = checked.perform() {
+    if let Err(why) = checked.perform(&console::info) {
         console::error(&format!("cluster.stop: {why}"));
         return false;
     }

@@ -16,7 +16,7 @@ use crate::reaction::with_failures;
 use crate::remove::Progress;
 use crate::rotate::{self, Ring};
 use crate::start::{self, Start};
-use crate::stop::Stop;
+use crate::stop::{Stop, stores};
 use crate::witness::{self, Change};
 use crate::{
     create, fence, imported, join, join_listener, machine, remote, remove, rename, sbd, units,
@@ -129,7 +129,7 @@ pub(crate) fn command() -> Command {
         // systemd units run these. `door` is the join server.
         cli::command("member", "").hide(true),
         cli::command("remove-on-request", "").hide(true).arg(operand("NODE", "").required(true)),
-        cli::command(start::local::SUBCOMMAND, "").hide(true).arg(flag("force", 'f', "")),
+        cli::command(start::local::SUBCOMMAND, "").hide(true).args([flag("force", 'f', ""), flag("check", ' ', "")]),
         cli::command(start::local::WAITING_SUBCOMMAND, "").hide(true),
         cli::command("examine", "").hide(true),
         cli::command("door", "").hide(true),
@@ -162,6 +162,7 @@ struct Args {
     yes: bool,
     force: bool,
     plan: bool,
+    check: bool,
     quiet: bool,
     nodes: Vec<String>,
     name: Option<String>,
@@ -192,6 +193,7 @@ fn read_args(parsed: &Parsed) -> Args {
         yes: parsed.has("yes"),
         force: parsed.has("force"),
         plan: parsed.has("plan"),
+        check: parsed.has("check"),
         quiet: parsed.has("quiet"),
         nodes: parsed.values("node").map(str::to_owned).collect(),
         name: parsed.value("name").map(str::to_owned),
@@ -348,7 +350,7 @@ fn perform(args: &Args) -> Result<(), Error> {
             Ok(())
         }
         "start" => Start::check(args.force.into())?.perform(&print_line),
-        start::local::SUBCOMMAND => start::local::start(args.force.into()),
+        start::local::SUBCOMMAND => start::local::on_request(args.force.into(), args.check),
         start::local::WAITING_SUBCOMMAND => start::local::start_when_complete(),
         "stop" => stop_cluster(args),
         "examine" => crate::health::examine(),
@@ -392,7 +394,7 @@ fn check_stop(args: &Args) -> Result<Stop, Error> {
 }
 
 fn stop_cluster(args: &Args) -> Result<(), Error> {
-    Stop::volatile_data().iter().for_each(|it| eprintln!("quorate cluster: warning: {it}"));
+    stores::effect().iter().for_each(|it| eprintln!("quorate cluster: warning: {it}"));
     // The checks follow the question, which may stay open for a long time.
     if !args.yes {
         confirm("Stop all services, and the cluster on all nodes")?;
@@ -400,7 +402,7 @@ fn stop_cluster(args: &Args) -> Result<(), Error> {
     let stop = check_stop(args)?;
     stop.warnings().iter().for_each(|it| eprintln!("quorate cluster: warning: {it}"));
     println!("stopping {}", names(&stop.running).unwrap_or_default());
-    stop.perform()?;
+    stop.perform(&print_line)?;
     println!("The cluster has stopped. To start it, run `quorate cluster start`.");
     Ok(())
 }
@@ -550,6 +552,7 @@ fn create_imported(name: &str, folder: &str, args: &Args) -> Result<(), Error> {
     let imported = imported::imported(std::path::Path::new(folder), &request)?;
     let mut findings = create::preflight(&imported.draft.conf)?;
     findings.extend(conflicting_services());
+    findings.extend(imported.fencing_warning());
     review_findings(&findings, args.yes)?;
     for (link, (ip, interface)) in imported.draft.links.iter().enumerate() {
         println!("link {link}: {ip} ({interface})");

@@ -163,6 +163,18 @@ pub(crate) fn load(definitions: &str, file: Option<&Path>) -> Result<(), String>
     Ok(())
 }
 
+fn fencing_warning(definitions: &str) -> Option<Problem> {
+    let lines = definitions.lines().filter(|it| !it.trim_start().starts_with('#'));
+    lines.flat_map(str::split_whitespace).any(|it| it == "stonith-enabled=false").then(|| {
+        Problem::warning(
+            Kind::Fencing,
+            "cluster.crm turns fencing off, so a network failure lets services run twice, and can \
+             destroy the data on a shared disk",
+            "add a fence device to cluster.crm, and set stonith-enabled=true (docs/fencing.md)",
+        )
+    })
+}
+
 /// The findings of the schema and the scheduler for which the shell would refuse a CIB.
 pub fn verify(cib: &xml::Element) -> Vec<Problem> {
     let mut found = admin::verify::verify(cib.clone());
@@ -173,6 +185,12 @@ pub fn verify(cib: &xml::Element) -> Vec<Problem> {
 }
 
 impl Imported {
+    /// `quorate import` turns fencing off if the old files have no device. That is not the
+    /// administrator's choice: cman waited for a confirmation instead.
+    pub fn fencing_warning(&self) -> Option<Problem> {
+        fencing_warning(&self.initial)
+    }
+
     /// Loads the resources into the running cluster. Returns the file to load after the other nodes
     /// have joined, if any.
     pub fn load(&self) -> Result<Option<PathBuf>, Error> {
@@ -223,5 +241,13 @@ mod tests {
         let (initial, deferred) = split(text, "a");
         assert_eq!(initial, "node 1: a \\\n\tattributes x=1\nprimitive node Dummy\n");
         assert_eq!(deferred, "node b \\\n\tattributes x=2\n");
+    }
+
+    #[test]
+    fn a_file_without_fencing_needs_a_confirmation() {
+        assert!(fencing_warning("property a=b \\\n    stonith-enabled=false\n").is_some());
+        assert!(
+            fencing_warning("# stonith-enabled=false\nproperty stonith-enabled=true").is_none()
+        );
     }
 }

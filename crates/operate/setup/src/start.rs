@@ -29,6 +29,8 @@ const UNKNOWN_COMMAND: [i32; 2] = [64, 127];
 /// What a command has achieved on one node.
 enum Reply {
     Done,
+    /// The node is drained and stopped, so only a command on it starts it.
+    HasTurn,
     Unreachable,
     OtherRelease,
     Failed(String),
@@ -65,7 +67,7 @@ impl Start {
     }
 
     pub fn plan(&self) -> Plan {
-        let replies = self.on_each(&format!("{} --help", self.line()), || Reply::Done);
+        let replies = self.on_each(&self.nodes, "--check", || Reply::Done);
         let (reached, others): (Vec<_>, Vec<_>) =
             replies.iter().partition(|(_, it)| matches!(it, Reply::Done));
         let [reached, others] = [reached, others].map(|all| names(all.iter().map(|it| it.0)));
@@ -82,11 +84,16 @@ impl Start {
 
     /// Returns when the nodes that it has reached are online, or wait for the others.
     pub fn perform(&self, print: &dyn Fn(&str)) -> Result<(), Error> {
-        let here = || {
-            local::start(self.force)
-                .map_or_else(|it| Reply::Failed(it.to_string()), |()| Reply::Done)
+        let here = |force| {
+            local::start(force).map_or_else(|it| Reply::Failed(it.to_string()), |()| Reply::Done)
         };
-        let replies = self.on_each(&self.line(), here);
+        let mut replies = self.on_each(&self.nodes, "", || here(Force::No));
+        // Only when all engines run. Otherwise the first nodes could fence one that is merely slow.
+        if self.force == Force::Yes {
+            let started = replies.extract_if(.., |it| matches!(it.1, Reply::Done));
+            let started = Vec::from_iter(started.map(|it| it.0));
+            replies.extend(self.on_each(started, "--force", || here(Force::Yes)));
+        }
         let failures = replies.iter().filter_map(|(node, reply)| match reply {
             Reply::Failed(why) => Some(format!("{}: {why}", node.name)),
             _ => None,
@@ -101,8 +108,7 @@ impl Start {
             return Ok(());
         }
         Err(Error::PartlyDone(format!(
-            "a node has not started. {}. Run `quorate doctor` there, remove the cause, and repeat \
-             the command",
+            "a node has not started; `quorate doctor` there looks for the cause. {}",
             failures.join(". ")
         )))
     }
@@ -125,8 +131,8 @@ impl Start {
         );
         print(&match waits {
             true => format!(
-                "Corosync runs on {up}. No service runs yet: Pacemaker waits for {down}, which \
-                 the cluster would otherwise fence."
+                "Corosync runs on {up}. Pacemaker waits for {down}, which the cluster would \
+                 otherwise fence."
             ),
             false => format!("The cluster runs on {up}. `quorate status` shows its state."),
         });
@@ -144,8 +150,15 @@ impl Start {
         }
         if let Some(names) = left(|it| matches!(it, Reply::OtherRelease)) {
             print(&format!(
-                "\nAnother release is installed on {names}. Run this there, after the other nodes:\n\n    \
-                 systemctl start pacemaker"
+                "\nAnother release is installed on {names}. Run `systemctl start corosync` there. \
+                 When `corosync-quorumtool -s` lists all nodes that are to run, run `systemctl start \
+                 pacemaker` there."
+            ));
+        }
+        if let Some(names) = left(|it| matches!(it, Reply::HasTurn)) {
+            print(&format!(
+                "\n{names} was drained for planned work, and was not started. When that work has \
+                 ended, run this there:\n\n    {COMMAND}"
             ));
         }
         if let Some(names) = names(started.iter().copied().filter(|it| !running.contains(it))) {
@@ -182,17 +195,19 @@ impl Start {
         wait::until(ONLINE_TIMEOUT, POLL_INTERVAL, poll)
     }
 
-    fn line(&self) -> String {
-        let force = if self.force == Force::Yes { " --force" } else { "" };
-        format!("quorate cluster {}{force}", local::SUBCOMMAND)
-    }
-
-    /// Runs `here` for this node, and at the same time `line` on the others.
-    fn on_each(&self, line: &str, here: impl Fn() -> Reply + Sync) -> Vec<(&Node, Reply)> {
-        let all = Vec::from_iter(self.nodes.iter().map(|it| it.name.clone()));
+    /// Runs `here` for this node, and at the same time [`local::SUBCOMMAND`] on the others.
+    fn on_each<'a>(
+        &self,
+        nodes: impl IntoIterator<Item = &'a Node>,
+        option: &str,
+        here: impl Fn() -> Reply + Sync,
+    ) -> Vec<(&'a Node, Reply)> {
+        let line = format!("quorate cluster {} {option}", local::SUBCOMMAND);
+        let nodes = Vec::from_iter(nodes);
+        let all = Vec::from_iter(nodes.iter().map(|it| it.name.clone()));
         let replies =
-            ssh::on_each(&all, |node| if node == self.own { here() } else { self.on(node, line) });
-        self.nodes.iter().zip(replies.into_iter().map(|(_, reply)| reply)).collect()
+            ssh::on_each(&all, |node| if node == self.own { here() } else { self.on(node, &line) });
+        nodes.into_iter().zip(replies.into_iter().map(|(_, reply)| reply)).collect()
     }
 
     /// A node's name need not be a host name, so ssh tries its first address, too.
@@ -206,7 +221,10 @@ impl Start {
             .filter_map(|host| Ssh::new(false).run(host, line, Streams::Captured).ok())
             .find(|it| it.status.code() != Some(ssh::UNREACHABLE));
         let Some(output) = output else { return Reply::Unreachable };
+        // A login script may print lines first.
+        let stdout = String::from_utf8_lossy(&output.stdout);
         match output.status.code() {
+            Some(0) if stdout.lines().next_back() == Some(local::HAS_TURN) => Reply::HasTurn,
             Some(0) => Reply::Done,
             Some(status) if UNKNOWN_COMMAND.contains(&status) => Reply::OtherRelease,
             _ => {

@@ -3,6 +3,7 @@
 
 mod barrier;
 pub(crate) mod local;
+pub(crate) mod stores;
 
 use std::ops::ControlFlow::{self, Break, Continue};
 use std::time::Duration;
@@ -34,6 +35,7 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(3600);
 pub struct Stop {
     cluster: Cluster,
     reaction: Reaction,
+    force: Force,
     pub running: Vec<Node>,
     /// The nodes outside the ring, which the stop does not reach.
     pub absent: Vec<Node>,
@@ -72,13 +74,13 @@ impl Stop {
             whole_cluster::stop(snapshot, &admin::secrets::of(&[&snapshot.cib])).ok()
         };
         let reaction = Reaction::predict(predict).permitted(force)?;
-        Ok(Stop { cluster, reaction, running, absent })
+        Ok(Stop { cluster, reaction, force, running, absent })
     }
 
     pub(crate) fn plan(&self) -> Plan {
         let title = format!("stop the cluster on {}", names(&self.running).unwrap_or_default());
         let plan = Plan::of_steps(&title, ["stop all services, and Pacemaker", "stop corosync"]);
-        plan.and(self.reaction.lines()).and(self.warnings()).and(Stop::volatile_data())
+        plan.and(self.reaction.lines()).and(self.warnings()).and(stores::effect())
     }
 
     /// The fencings, and the resources that the cluster will not stop.
@@ -93,21 +95,31 @@ impl Stop {
         self.reaction.fencing_notes().into_iter().chain(stay).collect()
     }
 
-    /// What the administrator must save before the stop.
-    pub(crate) fn volatile_data() -> Option<&'static str> {
-        units::is_active("quorate-ais.service").then_some(
-            "quorate-ais keeps its data only in memory, and loses it. To keep a store, first save \
-             it with `quorate kv dump`.",
-        )
+    /// Returns when all engines have stopped. The nodes do not depend on this process. `print` gets
+    /// the command that restores the data of `quorate-ais`.
+    pub fn perform(self, print: &dyn Fn(&str)) -> Result<(), Error> {
+        let Stop { cluster, reaction, force, running, .. } = self;
+        // Before the stop, because this process may not live to its end.
+        let dump = stores::Dump::new();
+        match dump.save() {
+            Ok(advice) => advice.iter().for_each(|it| print(it)),
+            Err(why) if force == Force::Yes => print(&why),
+            Err(why) => {
+                return Err(Error::Refused(format!(
+                    "nothing was stopped: {why}. To stop and lose that data, run `quorate cluster \
+                     stop --force`"
+                )));
+            }
+        }
+        reaction.until_stop(|| Stop::stop_all(cluster, &running, || dump.update(print)))
     }
 
-    /// Returns when all engines have stopped. The nodes do not depend on this process.
-    pub fn perform(self) -> Result<(), Error> {
-        let Stop { cluster, reaction, running, .. } = self;
-        reaction.until_stop(|| Stop::stop_all(cluster, &running))
-    }
-
-    fn stop_all(mut cluster: Cluster, running: &[Node]) -> Result<(), Error> {
+    /// Calls `after_services` while this node's engine still runs.
+    fn stop_all(
+        mut cluster: Cluster,
+        running: &[Node],
+        after_services: impl FnOnce(),
+    ) -> Result<(), Error> {
         let mut request = Request::Begin { last: cluster.own() };
         let poll = || {
             let question = Question::Stop(std::mem::replace(&mut request, Request::Report));
@@ -120,6 +132,7 @@ impl Stop {
         };
         let stopped = wait::until(STOP_TIMEOUT, POLL_INTERVAL, poll).flatten()?;
         drop(cluster);
+        after_services();
         units::systemctl(&["stop", COROSYNC]).map_err(|why| incomplete(&why.to_string()))?;
         names(running.iter().filter(|it| !stopped.contains(it))).map_or(Ok(()), |lost| {
             Err(Error::PartlyDone(format!(

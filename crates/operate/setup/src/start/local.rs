@@ -9,15 +9,19 @@ use member::Error;
 use member::start::Ring;
 use member::stop::State;
 use programs::{Program, wait};
+use status::jobs::Job;
+use status::jobs::turn::Turn;
 
-use crate::stop;
 use crate::units::{self, COROSYNC, PACEMAKER};
+use crate::{machine, stop};
 
-/// Runs [`start`]. Nodes of later releases call it over ssh, so it must stay.
+/// Runs [`on_request`]. Nodes of later releases call it over ssh, so it must stay.
 pub(crate) const SUBCOMMAND: &str = "start-here";
 /// Runs [`start_when_complete`], in a transient unit of this name.
 pub(crate) const WAITING_SUBCOMMAND: &str = "start-when-complete";
 const WAITING_UNIT: &str = "quorate-start.service";
+/// What [`SUBCOMMAND`] prints instead of starting a node that is out for planned work.
+pub(super) const HAS_TURN: &str = "has-turn";
 /// The controllers' process group. Its name includes the NUL.
 const CONTROLLERS: &[u8] = b"crmd\0";
 /// An engine that has just started finds the running ones within this time.
@@ -27,6 +31,23 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(30);
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 const WAITING_INTERVAL: Duration = Duration::from_secs(1);
 const SYSTEMD_RUN_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// Answers the request of another node. With `is_plan`, it starts nothing.
+pub(crate) fn on_request(force: Force, is_plan: bool) -> Result<(), Error> {
+    if !units::is_active(PACEMAKER) && has_turn() {
+        println!("{HAS_TURN}");
+        return Ok(());
+    }
+    if is_plan { Ok(()) } else { start(force) }
+}
+
+/// Whether this node was drained when its cluster stopped. An administrator may be repairing it.
+fn has_turn() -> bool {
+    let stored = admin::daemons::stored_cib(base::paths::CIB.path());
+    let turn = stored.and_then(|(cib, _)| Turn::of(&cib).ok().flatten());
+    let own = corosync_conf::file::read().map(|text| machine::name_in(&text));
+    turn.is_some_and(|it| own.is_ok_and(|own| it.node == own))
+}
 
 /// Starts the engine, and Pacemaker either now or when the missing nodes have joined the ring.
 pub(crate) fn start(force: Force) -> Result<(), Error> {
@@ -56,9 +77,11 @@ fn wait_for_stop() -> Result<(), Error> {
         Some(state) => Continue(state),
     };
     match wait::until(STOP_TIMEOUT, POLL_INTERVAL, poll) {
-        Err(State::StoppingPacemaker) => {
-            Err(Error::NotYet("`quorate cluster stop` is still stopping the services".into()))
-        }
+        Err(State::StoppingPacemaker) => Err(Error::NotYet(
+            "`quorate cluster stop` is still stopping the services. `quorate status` shows \
+                 what it waits for; repeat the command when it has ended"
+                .into(),
+        )),
         _ => Ok(()),
     }
 }
@@ -101,7 +124,13 @@ pub(crate) fn start_when_complete() -> Result<(), Error> {
 }
 
 pub(super) fn ring() -> Result<Ring, Error> {
-    let silent = || Error::Unknown("corosync does not report its members and their votes".into());
+    let silent = || {
+        Error::Unknown(
+            "corosync does not report its members and their votes. `journalctl -u corosync` and \
+             `quorate doctor` show why; then repeat the command"
+                .into(),
+        )
+    };
     let voters = admin::problems::voters().ok_or_else(silent)?;
     let controllers = Cpg::connect().and_then(|mut it| it.membership(CONTROLLERS));
     Ok(Ring {
