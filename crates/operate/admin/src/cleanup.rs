@@ -33,7 +33,8 @@ pub struct Cleanup<'a> {
     pub operation: Option<(&'a str, &'a str)>,
     /// Keep the history of resources without failures: a cleanup rather than a refresh.
     pub failures_only: bool,
-    /// Clear only the named resource, not the group or clone that contains it.
+    /// Clear only the named resource, not the group or clone that contains it. Also forget a
+    /// resource that was left active on an offline node.
     pub force: bool,
 }
 
@@ -59,11 +60,36 @@ pub fn clear_history(
     on_progress: OnProgress<'_>,
 ) -> Result<(), AdminError> {
     let node = selection.node.map(|name| cluster.node(name)).transpose()?;
+    node.map_or(Ok(()), |node| require_inactive(cluster, selection, node))?;
     let attributes = FailureAttributes::of(cluster, selection, node)?;
     attributes.remove_unknown(cluster)?;
     record(cluster, selection)?;
     request_cleanup(cluster, selection, node, on_progress)?;
     attributes.wait_until_gone(cluster)
+}
+
+/// The cluster would forget a resource that a node was left with in maintenance, and start it again.
+fn require_inactive(
+    cluster: &Cluster,
+    selection: &Cleanup<'_>,
+    node: NodeIx,
+) -> Result<(), AdminError> {
+    let sched = &cluster.view.sched;
+    let is_left = !sched.is_reachable(node) && !sched.nodes[node].unclean;
+    if !is_left || selection.failures_only || selection.force {
+        return Ok(());
+    }
+    let rsc = selection.resource.map(|it| resolve_resource(cluster, it, false)).transpose()?;
+    let selected = rsc.map(|rsc| targets(cluster, rsc));
+    let id = |it: &RscIx| sched.rscs[*it].xml.id();
+    let is_selected =
+        |it: &&RscIx| selected.as_ref().is_none_or(|all| all.iter().any(|leaf| id(leaf) == id(it)));
+    match sched.nodes[node].running.iter().find(is_selected).and_then(id) {
+        Some(id) => {
+            Err(AdminError::LeftActive { resource: id.into(), node: cluster.name_of(node) })
+        }
+        None => Ok(()),
+    }
 }
 
 /// The event ends the problem of a resource that ran twice. It precedes the new probes, which may
@@ -523,6 +549,39 @@ mod tests {
                 assert_eq!(others, [name == "n1"; 3], "{name} {in_ccm}");
                 assert!(erases(Some(name), false));
             }
+        }
+    }
+
+    #[test]
+    fn forgetting_what_runs_on_an_offline_node_needs_force() {
+        let cib = xml::parse(
+            "<cib have-quorum='1' validate-with='none'><configuration><crm_config>\
+             <cluster_property_set id='o'><nvpair id='m' name='maintenance-mode' value='true'/>\
+             </cluster_property_set></crm_config><nodes><node id='1' uname='n1'/>\
+             <node id='2' uname='n2'/></nodes><resources>\
+             <primitive id='web' class='ocf' provider='t' type='A'/>\
+             <primitive id='idle' class='ocf' provider='t' type='A'/></resources></configuration>\
+             <status><node_state id='1' uname='n1' in_ccm='true' crmd='online' join='member' \
+             expected='member'/><node_state id='2' uname='n2' in_ccm='false' crmd='offline' \
+             join='down' expected='down'><lrm><lrm_resources>\
+             <lrm_resource id='web' class='ocf' provider='t' type='A'>\
+             <lrm_rsc_op id='web_last_0' operation='start' call-id='1' rc-code='0' op-status='0' \
+             interval='0' transition-key='1:1:0:x'/></lrm_resource></lrm_resources></lrm>\
+             </node_state></status></cib>",
+        );
+        let cluster = Cluster::of_document(cib.unwrap().into(), "test").unwrap();
+        let is_refused = |node, selection| {
+            require_inactive(&cluster, &selection, cluster.node(node).unwrap()).is_err()
+        };
+        let web = Cleanup { resource: Some("web"), ..Cleanup::default() };
+        assert!(is_refused("n2", web) && is_refused("n2", Cleanup::default()));
+        assert!(!is_refused("n1", web));
+        for allowed in [
+            Cleanup { force: true, ..web },
+            Cleanup { failures_only: true, ..web },
+            Cleanup { resource: Some("idle"), ..web },
+        ] {
+            assert!(!is_refused("n2", allowed), "{allowed:?}");
         }
     }
 

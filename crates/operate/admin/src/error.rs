@@ -63,6 +63,12 @@ pub enum AdminError {
         /// `None` if it is not running anywhere.
         node: Option<String>,
     },
+    #[error(
+        "{resource} was left active on {node}, which is offline. After a refresh, the cluster could \
+         start a second copy, so nothing was changed. Start the cluster on {node}, or verify that \
+         nothing runs there and force the refresh"
+    )]
+    LeftActive { resource: String, node: String },
     /// The cluster would not stop the resource. Nothing was changed.
     #[error(
         "{0} cannot be restarted, because the cluster would not stop it. `quorate explain {0}` \
@@ -101,7 +107,7 @@ impl AdminError {
             | AdminError::ControllerRequestFailed(rc)
             | AdminError::CleanupFailed(rc) => rc.exit(),
             AdminError::NoResource(_) | AdminError::NoNode(_) => CrmExit::Nosuch,
-            AdminError::NeedsForce(_) => CrmExit::Unsafe,
+            AdminError::NeedsForce(_) | AdminError::LeftActive { .. } => CrmExit::Unsafe,
             AdminError::CloneInstance(_) => CrmExit::InvalidParam,
             AdminError::InvalidLifetime(_) | AdminError::Ambiguous { .. } => CrmExit::Usage,
             AdminError::MultipleActive(_) => CrmExit::Multiple,
@@ -126,6 +132,7 @@ impl AdminError {
             AdminError::Ambiguous { .. }
             | AdminError::NotRunning { .. }
             | AdminError::NeedsForce(_)
+            | AdminError::LeftActive { .. }
             | AdminError::Unstoppable(_) => self.to_string(),
             AdminError::ReadFailed(_)
             | AdminError::Refused(_)
