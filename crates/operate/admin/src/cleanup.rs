@@ -412,13 +412,15 @@ fn targets(cluster: &Cluster, rsc: RscIx) -> Vec<RscIx> {
 fn has_failures(cluster: &Cluster, rsc: RscIx, node: NodeIx) -> bool {
     let sched = &cluster.view.sched;
     let (count, last) = sched.raw_failcount(rsc, node);
-    let (executor_id, scheduler_id) = resource_ids(cluster, rsc);
+    let executor_id = resource_ids(cluster, rsc).0;
+    // A failed probe has no fail count, and may belong to any instance of an anonymous clone.
+    let is_same = |id: &str| {
+        let instance = sched.rscs.ids().find(|it| sched.rscs[*it].id == id);
+        id == executor_id || instance.is_some_and(|it| resource_ids(cluster, it).0 == executor_id)
+    };
     count > 0
         || last > 0
-        || sched.failed_ops.iter().any(|failed| {
-            failed.node == sched.nodes[node].name
-                && (failed.rsc == scheduler_id.as_str() || failed.rsc == executor_id.as_str())
-        })
+        || sched.failed_ops.iter().any(|it| it.node == sched.nodes[node].name && is_same(&it.rsc))
 }
 
 /// Asks the attribute manager to clear fail counts.
@@ -583,6 +585,32 @@ mod tests {
         ] {
             assert!(!is_refused("n2", allowed), "{allowed:?}");
         }
+    }
+
+    #[test]
+    fn a_cleanup_finds_the_failed_probe_of_any_instance() {
+        let state = |id: u8, task: &str, rc: u8, expected: u8| {
+            let key = format!("1:1:{expected}:0c0de000-0000-4000-8000-000000000001");
+            format!(
+                "<node_state id='{id}' uname='n{id}' in_ccm='true' crmd='online' join='member' \
+                 expected='member'><lrm><lrm_resources><lrm_resource id='db' class='ocf' \
+                 provider='t' type='A'><lrm_rsc_op id='db_last_0' operation='{task}' call-id='1' \
+                 rc-code='{rc}' op-status='0' interval='0' transition-key='{key}'/></lrm_resource>\
+                 </lrm_resources></lrm></node_state>"
+            )
+        };
+        let cib = xml::parse(&format!(
+            "<cib have-quorum='1' validate-with='none'><configuration><nodes>\
+             <node id='1' uname='n1'/><node id='2' uname='n2'/></nodes><resources><clone id='all'>\
+             <primitive id='db' class='ocf' provider='t' type='A'/></clone></resources>\
+             </configuration><status>{}{}</status></cib>",
+            state(1, "start", 0, 0),
+            state(2, "monitor", 2, 7)
+        ));
+        let cluster = Cluster::of_document(cib.unwrap().into(), "test").unwrap();
+        let first = targets(&cluster, cluster.resource("all").unwrap())[0];
+        let found = ["n1", "n2"].map(|it| has_failures(&cluster, first, cluster.node(it).unwrap()));
+        assert_eq!(found, [false, true]);
     }
 
     #[test]
