@@ -27,6 +27,9 @@ pub const AFTER_FAILURE: Duration = Duration::from_secs(900);
 const WAIT_LASTED: Duration = Duration::from_secs(60);
 /// An incident is sent this long after its first event, even if the cluster is still recovering.
 const UNFINISHED_MAX_MS: i64 = OUTAGE_MAX_S * 1000;
+/// An incident may begin while the journals are read. One that lies further in the future comes from
+/// another clock, and is sent at once.
+const READING_MAX_MS: i64 = 10_000;
 /// Older incidents are not sent.
 const INCIDENT_AGE_MAX_MS: u64 = 3_600_000;
 /// The limit on the incidents of one message.
@@ -201,7 +204,7 @@ fn next_message<'a>(unsent: impl Iterator<Item = &'a Incident>) -> (Vec<Incident
 fn is_ready(incident: &Incident, is_busy: bool, now: At) -> bool {
     let is_quiet = now.0 - incident.last_recorded.0 >= 1000;
     !is_busy && incident.finished && is_quiet
-        || !(0..UNFINISHED_MAX_MS).contains(&(now.0 - incident.first_recorded.0))
+        || !(-READING_MAX_MS..UNFINISHED_MAX_MS).contains(&(now.0 - incident.first_recorded.0))
 }
 
 /// The recent incidents that the alert has not reported, oldest first.
@@ -251,5 +254,16 @@ mod tests {
             Incident { first_recorded: at(100), last_recorded: at(210), ..Incident::default() };
         assert!(!is_ready(&incident, true, at(219)));
         assert!(is_ready(&incident, true, at(220)));
+    }
+
+    #[test]
+    fn an_incident_that_begins_during_the_reading_waits_for_its_end() {
+        let incident = Incident {
+            first_recorded: At(60_500),
+            last_recorded: At(60_900),
+            ..Incident::default()
+        };
+        assert!(!is_ready(&incident, false, At(60_000)));
+        assert!(is_ready(&incident, false, At(0)));
     }
 }
